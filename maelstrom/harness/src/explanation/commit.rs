@@ -48,25 +48,7 @@ pub(super) fn explain_uncommitted(
     }
     draft.add_client_request(&table.rows[listing.request], Tone::Wrong);
 
-    let is_source = |access: &Access| {
-        let holds_offset =
-            |part| scalars(part).any(|scalar| scalar.as_i64() == Some(listing.offset));
-        access.is_read
-            && records.is_open(listing.request, access.request)
-            && records
-                .parts(&access.payload(), &key)
-                .iter()
-                .any(holds_offset)
-    };
-    let source = records.accesses().iter().find_map(|accesses| {
-        let position = accesses.iter().position(is_source)?;
-        let read = &accesses[position];
-        let write = accesses[..position]
-            .iter()
-            .rfind(|earlier| !earlier.is_read && earlier.value == read.value)?;
-        Some((write, read))
-    });
-    if let Some((write, read)) = source {
+    if let Some((write, read)) = find_source(records, &listing, &key) {
         if let Some(request) = records.request_behind(write.request, &key) {
             draft.add_client_request(&table.rows[request], Tone::Plain);
         }
@@ -80,29 +62,51 @@ pub(super) fn explain_uncommitted(
     )
 }
 
-/// Follows the commit for which the recovery check waited in vain.
+/// Returns the write that stored a listed offset in a service, and the read that fetched it.
+fn find_source<'a>(
+    records: &'a Records<'_>,
+    listing: &UncommittedListing,
+    key: &Value,
+) -> Option<(&'a Access, &'a Access)> {
+    let is_source = |access: &Access| {
+        let holds_offset =
+            |part| scalars(part).any(|scalar| scalar.as_i64() == Some(listing.offset));
+        access.is_read
+            && records.is_open(listing.request, access.request)
+            && records
+                .parts(&access.payload(), key)
+                .iter()
+                .any(holds_offset)
+    };
+    records.accesses().iter().find_map(|accesses| {
+        let position = accesses.iter().position(is_source)?;
+        let read = &accesses[position];
+        let write = accesses[..position]
+            .iter()
+            .rfind(|earlier| !earlier.is_read && earlier.value == read.value)?;
+        Some((write, read))
+    })
+}
+
+/// Follows the commit that never reached a node during the recovery check.
 pub(super) fn follow_unreplicated<'a>(
     draft: &Draft<'a>,
     stall: &Stall,
     warnings: &[Warning],
 ) -> Option<Attribution<'a>> {
-    warnings
+    if !warnings
         .iter()
-        .find(|warning| warning.kind == WarningKind::UnreplicatedOffset)?;
+        .any(|warning| warning.kind == WarningKind::UnreplicatedOffset)
+    {
+        return None;
+    }
     let node = draft.records.endpoint_index(stall.nodes.first()?)?;
-    follow(
-        draft,
-        MissedCommit::unreplicated_to(node, draft.records.table)?,
-    )
+    let commit = MissedCommit::unreplicated_to(node, draft.records.table)?;
+    follow(draft, commit)
 }
 
 fn follow<'a>(draft: &Draft<'a>, commit: MissedCommit) -> Option<Attribution<'a>> {
     let key = commit.key.as_str().into();
-    Loss::new(
-        draft.records,
-        commit.requests,
-        Some(&key),
-        Lost::Offset(commit.offset),
-    )?
-    .follow(draft)
+    let offset = Lost::Offset(commit.offset);
+    Loss::new(draft.records, commit.requests, Some(&key), offset)?.follow(draft)
 }

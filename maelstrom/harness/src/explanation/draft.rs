@@ -9,7 +9,7 @@ use super::phrases::{self, Subject};
 use super::records::{Records, Row, to_history_time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
-use crate::trace::{EndpointRole, FaultInterval, MessageRow, role};
+use crate::trace::{FaultInterval, MessageRow};
 use crate::warning::format_seconds;
 
 /// The event of a reply that took this long also has the time of the request, because other events may lie in between.
@@ -86,14 +86,12 @@ impl<'a> Draft<'a> {
         (from, to): (Duration, Option<Duration>),
     ) {
         let lanes = nodes.map(|node| self.ensure_lane(node));
-        let label = label.to_owned();
-        let annotations = Vec::new();
         self.timeline.marks.push(Mark {
             event,
             tone,
-            label,
+            label: label.to_owned(),
             shape,
-            beside: annotations,
+            beside: Vec::new(),
             lanes,
             from,
             to,
@@ -364,9 +362,9 @@ impl<'a> Draft<'a> {
             records.table.is_between_servers(row) && !is_shown && row.sent_us >= 0
         });
         let free_slots = EVENTS_MAX.saturating_sub(shown_records.len());
-        let mut messages: Vec<&MessageRow> = messages.take(free_slots + 1).collect();
+        let messages: Vec<&MessageRow> = messages.take(free_slots + 1).collect();
         if messages.len() > free_slots {
-            messages.clear();
+            return;
         }
         for message in messages
             .iter()
@@ -418,11 +416,8 @@ impl<'a> Draft<'a> {
         if self.picture.is_none() && is_small_run {
             self.add_messages_if_all_fit();
         }
-        if let Subject {
-            key: None, member, ..
-        } = &self.subject
-        {
-            self.timeline.value = member.as_ref().map(ToString::to_string);
+        if self.subject.key.is_none() {
+            self.timeline.value = self.subject.member.as_ref().map(ToString::to_string);
         }
         let claim = self.records.capitalized(claim);
         let subject = self.subject.clone();
@@ -448,19 +443,7 @@ impl<'a> Draft<'a> {
         if !matches!(picture, Picture::Cycle(_)) {
             order.sort_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
-                // Simultaneous events are ordered by their position in the message table. A service may handle two
-                // requests in the opposite order, which only its replies show.
-                let row = records.message_row(record).map(|row| {
-                    let message = &records.table.rows[row];
-                    let is_to_service =
-                        role(records.table.ends(message)[1]) == EndpointRole::Service;
-                    if is_to_service {
-                        message.answer.unwrap_or(row)
-                    } else {
-                        row
-                    }
-                });
-                (at.as_micros(), row)
+                (at.as_micros(), tie_breaker(records, record))
             });
         }
         let sorted_position =
@@ -491,5 +474,17 @@ impl<'a> Draft<'a> {
             "too many events in an explanation: {events:?}"
         );
         (events, picture)
+    }
+}
+
+/// Returns the row by which simultaneous events are ordered. A service may handle two requests in
+/// the opposite order, which only its replies show.
+fn tie_breaker(records: &Records<'_>, record: Record) -> Option<Row> {
+    let row = records.message_row(record)?;
+    let message = &records.table.rows[row];
+    if records.is_to_service(message) {
+        Some(message.answer.unwrap_or(row))
+    } else {
+        Some(row)
     }
 }

@@ -18,6 +18,7 @@ use super::records::{Records, amount};
 use super::replayer::{Replayed, Replayer, Unconfirmed};
 use crate::check::counter::CounterAnalysis;
 use crate::check::{Results, Verdict};
+use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::net::Intervention;
 
@@ -75,9 +76,11 @@ impl<'a> Experiments<'a> {
         let evidence = compare(anomaly, &replay, intervention).ok_or(Unconfirmed::Rejected)?;
         let without_faults = self.without_faults.get_or_insert_with(|| {
             let replay = self.replayer.replay(records, NO_FAULTS, Duration::ZERO)?;
-            is_valid(&replay.results)
-                .then_some(())
-                .ok_or(Unconfirmed::Rejected)
+            if is_valid(&replay.results) {
+                Ok(())
+            } else {
+                Err(Unconfirmed::Rejected)
+            }
         });
         without_faults.map(|()| evidence)
     }
@@ -90,10 +93,10 @@ impl<'a> Experiments<'a> {
         horizon: Duration,
     ) -> Result<&Replayed, Unconfirmed> {
         let cached = self.outcomes.iter().position(|(past, outcome)| {
-            *past == intervention
-                && !outcome
-                    .as_ref()
-                    .is_ok_and(|replay| replay.horizon < horizon)
+            let is_too_short = outcome
+                .as_ref()
+                .is_ok_and(|replay| replay.horizon < horizon);
+            *past == intervention && !is_too_short
         });
         let index = cached.unwrap_or(self.outcomes.len());
         if index == REPLAYS_MAX {
@@ -103,7 +106,8 @@ impl<'a> Experiments<'a> {
             let outcome = self.replayer.replay(self.records, intervention, horizon);
             self.outcomes.push((intervention, outcome));
         }
-        self.outcomes[index].1.as_ref().map_err(|reason| *reason)
+        let (_, outcome) = &self.outcomes[index];
+        outcome.as_ref().map_err(|reason| *reason)
     }
 }
 
@@ -136,56 +140,69 @@ fn compare(
     let original = anomaly.draft.records;
     match anomaly.symptoms.first() {
         Some(Symptom::MissingElement(missing)) => {
-            let node = original.node(missing.read);
-            let last_read = replay
-                .history
-                .clients()
-                .rfind(|op| op.kind == Kind::Ok && op.f == "read" && replay.node(op) == node)?;
-            last_read
-                .value
-                .as_seq()?
-                .contains(missing.element)
+            is_element_returned(replay, &original.node(missing.read), missing.element)
                 .then_some(Evidence::ReplayCures(intervention))
         }
-        Some(Symptom::WrongSum { read }) => {
-            let analysis = replay.results.workload_as::<CounterAnalysis>()?;
-            let node = original.node(read);
-            let Some(new_read) = analysis
-                .errors
-                .iter()
-                .find(|error| replay.node(error) == node)
-            else {
-                let mut final_reads = analysis.final_reads.iter();
-                return final_reads
-                    .any(|final_read| replay.node(final_read) == node)
-                    .then_some(Evidence::ReplayCures(intervention));
-            };
-            // `certain` is the sum of the acknowledged additions.
-            let before = amount(read) - original.results.workload_as::<CounterAnalysis>()?.certain;
-            let after = amount(new_read) - analysis.certain;
-            let errors = [before, after].map(i128::unsigned_abs);
-            (errors[1] < errors[0]).then_some(Evidence::ReplayShrinks(intervention, errors))
-        }
+        Some(Symptom::WrongSum { read }) => compare_sums(original, read, replay, intervention),
         _ => {
             let involved = original.operations(&anomaly.draft.operation_indices());
-            let is_same = |a: &Operation, b: &Operation| {
-                (a.process, a.kind, &a.value) == (b.process, b.kind, &b.value)
-                    && a.time.abs_diff(b.time) <= SHIFT_MAX
-            };
-            // The checker reports only some examples, so it may not mention operations that did recur.
-            let have_all_recurred = involved.iter().all(|op| {
-                replay
-                    .history
-                    .clients()
-                    .any(|replayed| is_same(op, replayed))
-            });
-            let is_still_rejected = replay
-                .contradictions
-                .iter()
-                .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?))
-                .any(|rejected| involved.iter().any(|op| is_same(op, rejected)));
-            (!have_all_recurred && !is_still_rejected)
-                .then_some(Evidence::ReplayDiffers(intervention))
+            (!has_recurred(replay, &involved)).then_some(Evidence::ReplayDiffers(intervention))
         }
     }
+}
+
+/// Returns whether the last read on `node` returned `element`.
+fn is_element_returned(replay: &Records<'_>, node: &str, element: &Value) -> bool {
+    replay
+        .history
+        .clients()
+        .rfind(|op| op.kind == Kind::Ok && op.f == "read" && replay.node(op) == node)
+        .and_then(|last_read| last_read.value.as_seq())
+        .is_some_and(|elements| elements.contains(element))
+}
+
+/// Returns the evidence that, in the replay, the node of the wrong `read` has the right sum or a
+/// smaller error.
+fn compare_sums(
+    original: &Records<'_>,
+    read: &Operation,
+    replay: &Records<'_>,
+    intervention: Intervention,
+) -> Option<Evidence> {
+    let analysis = replay.results.workload_as::<CounterAnalysis>()?;
+    let node = original.node(read);
+    let is_on_node = |read: &Operation| replay.node(read) == node;
+    let Some(new_read) = analysis.errors.iter().find(|error| is_on_node(error)) else {
+        let has_final_read = analysis.final_reads.iter().any(is_on_node);
+        return has_final_read.then_some(Evidence::ReplayCures(intervention));
+    };
+    // `certain` is the sum of the acknowledged additions.
+    let original_sum = original.results.workload_as::<CounterAnalysis>()?.certain;
+    let error_before = (amount(read) - original_sum).unsigned_abs();
+    let error_after = (amount(new_read) - analysis.certain).unsigned_abs();
+    (error_after < error_before).then_some(Evidence::ReplayShrinks(
+        intervention,
+        [error_before, error_after],
+    ))
+}
+
+/// Returns whether the replay has all the `involved` operations, or its checker rejects one.
+fn has_recurred(replay: &Records<'_>, involved: &[&Operation]) -> bool {
+    let is_same = |a: &Operation, b: &Operation| {
+        (a.process, a.kind, &a.value) == (b.process, b.kind, &b.value)
+            && a.time.abs_diff(b.time) <= SHIFT_MAX
+    };
+    // The checker reports only some examples, so it may not mention operations that did recur.
+    let have_all_recurred = involved.iter().all(|op| {
+        replay
+            .history
+            .clients()
+            .any(|replayed| is_same(op, replayed))
+    });
+    let is_still_rejected = replay
+        .contradictions
+        .iter()
+        .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?))
+        .any(|rejected| involved.iter().any(|op| is_same(op, rejected)));
+    have_all_recurred || is_still_rejected
 }

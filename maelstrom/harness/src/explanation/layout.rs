@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::access::key_text;
 use super::records::Records;
 use crate::edn::Value;
-use crate::trace::{EndpointRole, MessageRow, role, scalars};
+use crate::trace::{MessageRow, scalars};
 use crate::workload::{DataModel, Effect};
 
 /// Data that a node sent.
@@ -23,7 +23,7 @@ impl Records<'_> {
     /// Returns the body of a message to a node, or the value that a message asks a service to store.
     pub fn payload(&self, message: &MessageRow) -> Payload {
         let mut data = Json::Object(self.table.data(message));
-        if role(self.table.ends(message)[1]) != EndpointRole::Service {
+        if !self.is_to_service(message) {
             return Payload { name: None, data };
         }
         Payload {
@@ -119,7 +119,8 @@ pub(super) fn entries(data: &Json, key: &str) -> Vec<Json> {
             fields
                 .iter()
                 .flat_map(|(name, value)| {
-                    if name == key || is_record && !is_key(name) {
+                    let is_field_of_record = is_record && !is_key(name);
+                    if name == key || is_field_of_record {
                         vec![value.clone()]
                     } else {
                         entries(value, key)
@@ -146,6 +147,7 @@ pub(super) fn pairs(data: &Json) -> Vec<[&Json; 2]> {
             .iter()
             .flat_map(|item| match item.as_array().map(Vec::as_slice) {
                 Some([first, second]) if !first.is_array() => vec![[first, second]],
+                // A step of a transaction, such as `["r", 7, [1, 2]]`, is not searched.
                 _ if item[0].is_string() => Vec::new(),
                 _ => pairs(item),
             })

@@ -1,16 +1,18 @@
 //! Decides whether a message belongs to a request. Keys and values are often small numbers, so equal values alone link
 //! nothing. Two events are linked only by one of three kinds of identity:
 //!
-//! - a `msg_id`, which links a request to its reply ([`MessageRow::answer`](crate::trace::MessageRow::answer)),
+//! - a `msg_id`, which links a request to its reply ([`MessageRow::answer`]),
 //! - a value that only one operation of the run sent, or
 //! - a message that a node sent while it had no other request open, or none with the message's key or content.
 //!
 //! Without a link, an explanation may list the events, but it claims no connection between them.
 
+use std::time::Duration;
+
 use super::records::{Records, Row, to_history_time};
 use crate::edn::Value;
 use crate::history::Kind;
-use crate::trace::{EndpointRole, role};
+use crate::trace::MessageRow;
 
 impl Records<'_> {
     /// Returns whether `message`, which holds `value` for `key`, got that value from `request`.
@@ -47,10 +49,11 @@ impl Records<'_> {
     /// Returns the client's request for which a node sent `message`, if no other request with `key` was open.
     pub fn request_behind(&self, message: Row, key: &Value) -> Option<Row> {
         let mut open = self.open_requests_with_key(message, key);
-        let is_from_client =
-            |row: &Row| role(self.table.ends(&self.table.rows[*row])[0]) == EndpointRole::Client;
-        open.next()
-            .filter(|row| is_from_client(row) && open.next().is_none())
+        let request = open.next()?;
+        if !self.is_from_client(&self.table.rows[request]) || open.next().is_some() {
+            return None;
+        }
+        Some(request)
     }
 
     fn open_requests_with_key(&self, message: Row, key: &Value) -> impl Iterator<Item = Row> {
@@ -64,10 +67,8 @@ impl Records<'_> {
     /// Returns whether a node sent `message`, which repeats `request`, while no equal request was open.
     pub fn is_copy_of(&self, message: Row, request: Row) -> bool {
         let content = |row: Row| {
-            (
-                self.table.rows[row].kind,
-                self.table.data(&self.table.rows[row]),
-            )
+            let message = &self.table.rows[row];
+            (message.kind, self.table.data(message))
         };
         (0..message)
             .rev()
@@ -90,19 +91,23 @@ impl Records<'_> {
     pub fn is_open(&self, request: Row, message: Row) -> bool {
         let asked = &self.table.rows[request];
         let sent = &self.table.rows[message];
-        let is_awaited = || {
-            let completion = asked
-                .operation
-                .and_then(|index| self.history.completion(self.history.get(index)?));
-            role(self.table.ends(asked)[0]) == EndpointRole::Client
-                && completion
-                    .is_none_or(|completion| to_history_time(sent.sent_us) <= completion.time)
-        };
-        asked.dest == sent.src
+        let has_arrived = asked.dest == sent.src
             && request < message
-            && asked.received_us.is_some_and(|at_us| at_us <= sent.sent_us)
-            && asked
-                .answer
-                .map_or_else(is_awaited, |reply| message < reply)
+            && asked.received_us.is_some_and(|at_us| at_us <= sent.sent_us);
+        if !has_arrived {
+            return false;
+        }
+        match asked.answer {
+            Some(reply) => message < reply,
+            None => self.is_client_waiting(asked, to_history_time(sent.sent_us)),
+        }
+    }
+
+    /// Returns whether `request` is from a client that had not given up on it before `at`.
+    fn is_client_waiting(&self, request: &MessageRow, at: Duration) -> bool {
+        let completion = request
+            .operation
+            .and_then(|index| self.history.completion(self.history.get(index)?));
+        self.is_from_client(request) && completion.is_none_or(|completion| at <= completion.time)
     }
 }

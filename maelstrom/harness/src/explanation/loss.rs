@@ -9,7 +9,7 @@ use super::phrases::Subject;
 use super::records::{Records, Row};
 use super::story::{Story, add_refusal, blame_refusal};
 use crate::edn::Value;
-use crate::trace::{EndpointRole, MessageRow, role, scalars};
+use crate::trace::{MessageRow, scalars};
 use crate::workload::Effect;
 
 /// Following a value adds at most the two requests and five accesses.
@@ -23,12 +23,27 @@ pub(super) enum Lost<'a> {
     Offset(i64),
 }
 
+/// A client's request, and the node's reply.
+#[derive(Clone, Copy)]
+struct ClientCall {
+    request: Row,
+    reply: Row,
+}
+
+impl ClientCall {
+    /// Returns `None` unless the request succeeded.
+    fn successful(records: &Records<'_>, request: Row) -> Option<ClientCall> {
+        let message = &records.table.rows[request];
+        let reply = message.answer?;
+        (!records.is_refused(message)).then_some(ClientCall { request, reply })
+    }
+}
+
 /// An acknowledged write, and a read that lacks its value.
 pub(super) struct Loss<'a> {
     records: &'a Records<'a>,
-    /// The client's request and the node's reply.
-    write: [Row; 2],
-    read: [Row; 2],
+    write: ClientCall,
+    read: ClientCall,
     key: &'a Value,
     value: Lost<'a>,
 }
@@ -37,18 +52,13 @@ impl<'a> Loss<'a> {
     /// Returns `None` unless both requests succeeded, and the read ended after the write began.
     pub fn new(
         records: &'a Records<'a>,
-        requests: [Row; 2],
+        [write, read]: [Row; 2],
         key: Option<&'a Value>,
         value: Lost<'a>,
     ) -> Option<Loss<'a>> {
-        let [write, read] = requests.map(|row| {
-            let request = &records.table.rows[row];
-            let reply = request.answer?;
-            (!records.is_refused(request)).then_some([row, reply])
-        });
-        let write = write?;
-        let read = read?;
-        (write[0] < read[1]).then_some(Loss {
+        let write = ClientCall::successful(records, write)?;
+        let read = ClientCall::successful(records, read)?;
+        (write.request < read.reply).then_some(Loss {
             records,
             write,
             read,
@@ -74,8 +84,8 @@ impl<'a> Loss<'a> {
             },
             ..Subject::default()
         };
-        draft.add_client_request(&rows[self.write[0]], Tone::Established);
-        draft.add_client_request(&rows[self.read[0]], Tone::Wrong);
+        draft.add_client_request(&rows[self.write.request], Tone::Established);
+        draft.add_client_request(&rows[self.read.request], Tone::Wrong);
 
         // The value may be stored under several keys, so prefer one that the reader asked for.
         let story = records
@@ -89,16 +99,18 @@ impl<'a> Loss<'a> {
                     story.stored.request,
                 )
             });
-        if let Some(story) = story.filter(|story| self.is_explained_by(story)) {
-            return Some(story.tell(&draft));
-        }
         if let Some(story) = story {
-            return Some(story.events(&draft).without_cause());
+            let attribution = if self.is_explained_by(&story) {
+                story.tell(&draft)
+            } else {
+                story.events(&draft).without_cause()
+            };
+            return Some(attribution);
         }
         if let Some(attempt) = self.refused_attempt() {
             add_refusal(&mut draft, attempt);
             if self.is_linked(attempt) && self.is_last_attempt(attempt) {
-                return Some(blame_refusal(draft, self.write[0], attempt));
+                return Some(blame_refusal(draft, self.write.request, attempt));
             }
         }
         Some(draft.without_cause())
@@ -107,7 +119,7 @@ impl<'a> Loss<'a> {
     /// Returns whether `message`, which holds the value, got it from the client's write.
     fn is_linked(&self, message: Row) -> bool {
         let records = self.records;
-        let request = self.write[0];
+        let request = self.write.request;
         match self.value {
             Lost::Element(element) => records.is_linked(message, request, [self.key, element]),
             // Sends and other commits have the same number.
@@ -118,18 +130,21 @@ impl<'a> Loss<'a> {
     /// Returns the story of a service's key, if the client's write was stored there.
     fn story(&self, accesses: &'a [Access]) -> Option<Story<'a>> {
         let read = accesses.iter().rfind(|access| self.is_during_read(access));
-        let end = read.map_or(self.read[1], |read| read.reply);
+        let end = read.map_or(self.read.reply, |read| read.reply);
         let writes = Vec::from_iter(
             accesses
                 .iter()
                 .filter(|access| !access.is_read && access.reply < end),
         );
-        // A log of pairs may already hold an offset that equals the message.
-        let first = (0..writes.len()).find(|&index| {
+        // A log of pairs may already hold an offset that equals the message, so look for a write
+        // that has more copies of the value than the previous write.
+        let adds_copy = |index: usize| {
             let copies = |index: usize| self.copies(&writes[index].payload());
-            writes[index].request > self.write[0]
-                && copies(index) > index.checked_sub(1).map_or(0, copies)
-                && self.is_linked(writes[index].request)
+            copies(index) > index.checked_sub(1).map_or(0, copies)
+        };
+        let first = (0..writes.len()).find(|&index| {
+            let request = writes[index].request;
+            request > self.write.request && adds_copy(index) && self.is_linked(request)
         })?;
         let last = writes
             .iter()
@@ -137,7 +152,10 @@ impl<'a> Loss<'a> {
         let overwrite = writes.get(last + 1).copied();
         let stored = writes[if overwrite.is_some() { last } else { first }];
         // A register is meant to be replaced.
-        (overwrite.is_none() || !self.records.has_registers()).then_some(Story {
+        if overwrite.is_some() && self.records.has_registers() {
+            return None;
+        }
+        Some(Story {
             accesses,
             stored,
             overwrite,
@@ -145,6 +163,7 @@ impl<'a> Loss<'a> {
         })
     }
 
+    /// Returns whether the story shows why the value was lost.
     fn is_explained_by(&self, story: &Story<'_>) -> bool {
         let Some(read) = story.read else {
             return story.race(self.records).is_some();
@@ -152,25 +171,25 @@ impl<'a> Loss<'a> {
         // After an overwrite, every read lacks the value. A stale read may have served another request.
         !self.keeps(read, story.stored)
             && (story.overwrite.is_some()
-                || self.records.is_sent_for(read.request, &[self.read[0]]))
+                || self.records.is_sent_for(read.request, &[self.read.request]))
     }
 
     /// Returns whether `access` is a read that the reader began and ended while it had the client's request open.
     fn is_during_read(&self, access: &Access) -> bool {
         access.is_read
-            && self.records.is_open(self.read[0], access.request)
-            && access.reply < self.read[1]
+            && self.records.is_open(self.read.request, access.request)
+            && access.reply < self.read.reply
     }
 
     /// Returns the writer's last refused attempt to store the value before its reply. Prefers a linked one.
     fn refused_attempt(&self) -> Option<Row> {
         let records = self.records;
         let table = records.table;
-        (self.write[0]..self.write[1])
+        (self.write.request..self.write.reply)
             .filter(|&row| {
                 let message = &table.rows[row];
-                message.src == table.rows[self.write[0]].dest
-                    && role(table.ends(message)[1]) == EndpointRole::Service
+                message.src == table.rows[self.write.request].dest
+                    && records.is_to_service(message)
                     && records.is_refused(message)
                     && self.copies(&records.payload(message)) > 0
             })
@@ -182,7 +201,7 @@ impl<'a> Loss<'a> {
         let records = self.records;
         let rows = &records.table.rows;
         let target = |row: &MessageRow| (row.src, row.dest, records.payload(row).name);
-        rows[attempt + 1..self.write[1]]
+        rows[attempt + 1..self.write.reply]
             .iter()
             .filter(|row| target(row) == target(&rows[attempt]))
             .all(|row| {
@@ -191,6 +210,7 @@ impl<'a> Loss<'a> {
             })
     }
 
+    /// Counts the occurrences of the lost value in a payload.
     fn copies(&self, payload: &Payload) -> usize {
         match self.value {
             Lost::Element(element) => self.records.copies(payload, [self.key, element]),

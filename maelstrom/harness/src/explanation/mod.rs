@@ -70,6 +70,7 @@ pub(crate) use results::{WholeRun, has_problem};
 pub use spread::{Receipt, Spread};
 pub use stall::MISSING_VALUE_ANOMALIES;
 
+use self::anomaly::Anomaly;
 use self::attribution::{Attribution, Cause};
 use self::draft::Diagnosis;
 use self::experiment::Experiments;
@@ -139,50 +140,37 @@ impl Explanation {
         let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
         let mut is_refuted = false;
-        let (attribution, example) = cause::find(&records, &examples)
-            .into_iter()
-            .find_map(|(mut attribution, example)| {
-                if let Some((experiments, intervention)) =
-                    experiments.as_mut().zip(attribution.intervention)
-                {
-                    attribution.evidence = match experiments.confirm(example, intervention) {
-                        Ok(evidence) => Some(evidence),
-                        // The records alone suffice, as in real time, unless they have already misled once.
-                        Err(Unconfirmed::OverBudget) if !is_refuted => {
-                            Some(Evidence::ReplayTooLong)
-                        }
-                        Err(_) => {
-                            is_refuted = true;
-                            return None;
-                        }
-                    };
-                }
-                Some((attribution, example))
-            })
-            .unwrap_or_else(|| {
-                (
-                    clearest_example.draft.clone().without_cause(),
-                    clearest_example,
-                )
-            });
-        let stoppage =
-            || stall::detect_stopped_replication(&attribution.draft, example.lagging_node()?);
-        let attribution = match attribution.cause {
-            // A silent link would blame the same dropped message again.
-            None if is_refuted => Attribution {
-                evidence: Some(Evidence::NoCause),
-                ..attribution
-            },
-            None if attribution.clause.is_none() => stoppage().unwrap_or(attribution),
-            Some(cause) if Cause::OF_UNSENT_VALUES.contains(&cause) => match stoppage() {
-                Some(Attribution { draft, .. }) => Attribution {
-                    draft,
-                    ..attribution
-                },
-                None => attribution,
-            },
-            _ => attribution,
-        };
+        let mut accepted = None;
+        for (mut attribution, example) in cause::find(&records, &examples) {
+            if let Some(experiments) = &mut experiments
+                && let Some(intervention) = attribution.intervention
+            {
+                attribution.evidence = match experiments.confirm(example, intervention) {
+                    Ok(evidence) => Some(evidence),
+                    // As in a real-time run, the records alone suffice, unless a replay has already
+                    // refuted another cause.
+                    Err(Unconfirmed::OverBudget) if !is_refuted => Some(Evidence::ReplayTooLong),
+                    Err(_) => {
+                        is_refuted = true;
+                        continue;
+                    }
+                };
+            }
+            accepted = Some((attribution, example));
+            break;
+        }
+        let (mut attribution, example) = accepted.unwrap_or_else(|| {
+            (
+                clearest_example.draft.clone().without_cause(),
+                clearest_example,
+            )
+        });
+        if is_refuted && attribution.cause.is_none() {
+            // A search for a silent link would blame the same dropped message again.
+            attribution.evidence = Some(Evidence::NoCause);
+        } else {
+            attribution = with_stopped_replication(attribution, example);
+        }
         Some(example.explain(attribution))
     }
 
@@ -247,6 +235,26 @@ impl Explanation {
                     .is_some_and(|index| fault_indices.contains(&index))
         });
         faults.map(|fault| fault.name.into_owned()).collect()
+    }
+}
+
+/// Looks for the reason why values stopped reaching the example's node, if `attribution` explains
+/// nothing or only says that values were not sent. In the second case, only the events change.
+fn with_stopped_replication<'a>(
+    attribution: Attribution<'a>,
+    example: &Anomaly<'_>,
+) -> Attribution<'a> {
+    let detect = || stall::detect_stopped_replication(&attribution.draft, example.lagging_node()?);
+    match attribution.cause {
+        None if attribution.clause.is_none() => detect().unwrap_or(attribution),
+        Some(cause) if Cause::OF_UNSENT_VALUES.contains(&cause) => match detect() {
+            Some(Attribution { draft, .. }) => Attribution {
+                draft,
+                ..attribution
+            },
+            None => attribution,
+        },
+        _ => attribution,
     }
 }
 

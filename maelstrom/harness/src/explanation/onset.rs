@@ -46,7 +46,8 @@ impl<'a> Records<'a> {
     fn client_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> + use<'a> {
         let table = self.table;
         table.rows.iter().filter(move |row| {
-            role(table.ends(row)[0]) == EndpointRole::Client && row.received_us.is_some()
+            let [sender, _] = table.ends(row);
+            role(sender) == EndpointRole::Client && row.received_us.is_some()
         })
     }
 
@@ -75,6 +76,7 @@ impl<'a> Records<'a> {
         (reply.received_us.is_some() && !is_late).then_some(reply)
     }
 
+    /// Returns what became of a client's request.
     pub fn service(&self, request: &MessageRow) -> Service {
         let Some(reply) = self.timely_answer(request) else {
             return if self.is_overdue(request) {
@@ -110,7 +112,8 @@ impl<'a> Records<'a> {
             .find(|row| self.service(row) == Service::Failed && !self.is_near_fault(row))
     }
 
-    /// Returns the earliest request from which on `nodes` served no request of its type, up to `failure`.
+    /// Returns the first of the consecutive requests of one type that `nodes` refused or failed, in
+    /// the series that ends with `failure`.
     pub fn start_of_series(&self, failure: &'a MessageRow, nodes: &[usize]) -> &'a MessageRow {
         self.client_requests()
             .rev()
@@ -121,8 +124,8 @@ impl<'a> Records<'a> {
             .unwrap_or(failure)
     }
 
-    /// Returns the request that shows a failure which has no story: the one that a warning or a checker cites, or else the
-    /// first of those that fared worst.
+    /// Returns the request to show for a failure that has no explanation. That is the request which
+    /// a warning or a checker cites, or else the first of those with the worst outcome.
     pub fn failing_request(&self, warnings: &[Warning]) -> Option<Row> {
         let results = self.results;
         let cited =
@@ -135,31 +138,48 @@ impl<'a> Records<'a> {
             .iter()
             .any(|warning| warning.kind == WarningKind::AbortedCheck);
         let request = if self.history.is_empty() {
-            // The run aborted during the setup, and its reason may name the node.
-            let reason = parts(results.abort_reason()?);
-            self.client_requests()
-                .filter(|row| row.answer.is_none() || self.is_refused(row))
-                .min_by_key(|row| !reason.contains(&Part::Word(self.table.ends(row)[1])))
+            self.failed_setup_request()
         } else if has_crashed || !self.has_linked_messages() || self.table.is_truncated() {
             None
         } else if results.verdict() == Verdict::Valid || results.is_interrupted() {
             self.first_failure()
         } else {
-            let has_successes = |request: &MessageRow| {
-                let operation = self.history.get(request.operation?)?;
-                Some(results.stats().by_f.get(&*operation.f)?.ok > 0)
-            };
-            self.client_requests()
-                .filter(|row| row.operation.is_some() && self.service(row) != Service::Served)
-                .min_by_key(|row| {
-                    (
-                        has_successes(row) != Some(false),
-                        Reverse(self.service(row)),
-                        self.is_near_fault(row),
-                    )
-                })
+            self.worst_request()
         };
         request.map(|row| self.row_of(row))
+    }
+
+    /// Returns a request that failed in a run that aborted during its setup. Prefers a request to a
+    /// node that the reason for the abort names.
+    fn failed_setup_request(&self) -> Option<&'a MessageRow> {
+        let reason = parts(self.results.abort_reason()?);
+        self.client_requests()
+            .filter(|row| row.answer.is_none() || self.is_refused(row))
+            .min_by_key(|row| {
+                let [_, node] = self.table.ends(row);
+                !reason.contains(&Part::Word(node))
+            })
+    }
+
+    /// Returns a request of the history that was not served. Prefers a type of operation that never
+    /// succeeded, then the worst outcome, and then a request that no fault excuses.
+    fn worst_request(&self) -> Option<&'a MessageRow> {
+        let has_never_succeeded = |request: &MessageRow| {
+            request
+                .operation
+                .and_then(|index| self.history.get(index))
+                .and_then(|operation| self.results.stats().by_f.get(&*operation.f))
+                .is_some_and(|counts| counts.ok == 0)
+        };
+        self.client_requests()
+            .filter(|row| row.operation.is_some() && self.service(row) != Service::Served)
+            .min_by_key(|row| {
+                (
+                    !has_never_succeeded(row),
+                    Reverse(self.service(row)),
+                    self.is_near_fault(row),
+                )
+            })
     }
 }
 

@@ -39,7 +39,7 @@ impl<'a> KeyAccess<'a> {
         operation: &Operation,
         key: &Value,
     ) -> Option<KeyAccess<'a>> {
-        let invocation = records.invocation_and_completion(operation).0;
+        let (invocation, _) = records.invocation_and_completion(operation);
         let ok_completion = records.ok_completion(operation);
         let mut effects = records
             .workload
@@ -340,11 +340,11 @@ fn summarize_micro_ops(value: &Value) -> Option<String> {
 
 fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
     let micro_ops = value.as_seq().filter(|micro_ops| !micro_ops.is_empty())?;
-    let is_micro_op = |micro_op: &Value| Some(micro_op.as_seq()?.first()?.as_keyword().is_some());
-    if !micro_ops
-        .iter()
-        .all(|micro_op| is_micro_op(micro_op) == Some(true))
-    {
+    let is_micro_op = |micro_op: &Value| match micro_op.as_seq() {
+        Some([name, ..]) => name.as_keyword().is_some(),
+        _ => false,
+    };
+    if !micro_ops.iter().all(is_micro_op) {
         return None;
     }
     let descriptions = micro_ops.iter().map(|micro_op| match micro_op.as_seq() {
@@ -378,22 +378,19 @@ fn describe_outcome(
     let Some(reply) = completion else {
         return "no reply".to_owned();
     };
-    let result = match reply.kind {
+    let mut outcome = match reply.kind {
         Kind::Ok => result.unwrap_or_else(|| "ok".to_owned()),
         Kind::Fail => "refused".to_owned(),
         Kind::Info | Kind::Invoke => "unknown outcome".to_owned(),
     };
-    let error = reply
-        .error
-        .as_deref()
-        .map(|error| format!(", {}", shortened(&error.to_prose(), VALUE_CHARS_MAX)));
+    if let Some(error) = reply.error.as_deref() {
+        outcome += &format!(", {}", shortened(&error.to_prose(), VALUE_CHARS_MAX));
+    }
     let latency = reply.time.saturating_sub(invocation.time);
-    let latency_suffix =
-        (latency.as_millis() > 0).then(|| format!(", after {}", format_duration(latency)));
-    [Some(result), error, latency_suffix]
-        .into_iter()
-        .flatten()
-        .collect()
+    if latency.as_millis() > 0 {
+        outcome += &format!(", after {}", format_duration(latency));
+    }
+    outcome
 }
 
 /// Describes the start of a fault in a sentence.

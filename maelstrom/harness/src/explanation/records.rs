@@ -96,8 +96,9 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Returns the faults that hit the nodes of some events, each given by its node and time. Of many faults, it returns the
-    /// kills and then the nearest. A kill counts even before the first event, because what it erased stays lost.
+    /// Returns up to `FAULTS_MAX` faults that hit the nodes of some events, each given by its node
+    /// and time. Kills come first, and then the faults that are nearest in time. A kill counts even
+    /// before the first event, because what it erased stays lost.
     pub fn faults_that_hit(&self, events: &[(&str, Duration)]) -> Vec<&FaultInterval> {
         let times = || events.iter().map(|(_, at)| *at);
         let Some((first, last)) = times().min().zip(times().max()) else {
@@ -111,7 +112,11 @@ impl<'a> Records<'a> {
             .clone()
             .rfind(|fault| fault.name == "kill" && fault.from <= last);
         let mut faults = Vec::from_iter(faults.filter(|fault| fault.overlaps(first, last)));
-        faults.extend(last_kill.filter(|kill| kill.to < first));
+        if let Some(kill) = last_kill
+            && kill.to < first
+        {
+            faults.push(kill);
+        }
         faults.sort_by_key(|fault| {
             let distances =
                 times().map(|at| fault.from.saturating_sub(at) + at.saturating_sub(fault.to));
@@ -122,14 +127,22 @@ impl<'a> Records<'a> {
     }
 
     pub fn is_from_client(&self, message: &MessageRow) -> bool {
-        role(self.table.ends(message)[0]) == EndpointRole::Client
+        let [sender, _] = self.table.ends(message);
+        role(sender) == EndpointRole::Client
     }
 
     pub fn is_to_node(&self, message: &MessageRow) -> bool {
-        role(self.table.ends(message)[1]) == EndpointRole::Node
+        let [_, receiver] = self.table.ends(message);
+        role(receiver) == EndpointRole::Node
     }
 
-    /// Returns whether a request is the recovery check's. It sends each from a new client, whose `msg_id`s start again.
+    pub fn is_to_service(&self, message: &MessageRow) -> bool {
+        let [_, receiver] = self.table.ends(message);
+        role(receiver) == EndpointRole::Service
+    }
+
+    /// Returns whether the recovery check sent a request. That check sends each request from a new
+    /// client, whose `msg_id`s start at 1.
     pub fn is_from_new_client(&self, message: &MessageRow) -> bool {
         self.is_from_client(message)
             && message.operation.is_none()
@@ -140,7 +153,7 @@ impl<'a> Records<'a> {
 
     /// Names the sender of a message.
     pub fn sender(&self, message: &MessageRow) -> String {
-        let name = self.table.ends(message)[0];
+        let [name, _] = self.table.ends(message);
         if self.is_from_new_client(message) {
             format!("the new client {name}")
         } else {
@@ -242,9 +255,8 @@ impl<'a> Records<'a> {
 
     /// Returns the operation's completion, or `None` if the operation did not succeed.
     pub fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
-        self.invocation_and_completion(operation)
-            .1
-            .filter(|completion| completion.kind == Kind::Ok)
+        let (_, completion) = self.invocation_and_completion(operation);
+        completion.filter(|completion| completion.kind == Kind::Ok)
     }
 
     /// Returns the name of the node that an operation was sent to, or the client's name if that node is unknown.

@@ -36,6 +36,12 @@ pub(crate) fn has_problem(results: &Results, warnings: &[Warning]) -> bool {
         || cited_operation(warnings).is_some()
 }
 
+fn has_cause_among(story: &Explanation, causes: &[Cause]) -> bool {
+    causes
+        .iter()
+        .any(|cause| story.cause_name == Some(cause.name()))
+}
+
 /// The record of a run through all its phases.
 pub(crate) struct WholeRun<'a> {
     pub history: &'a History,
@@ -130,63 +136,86 @@ impl Results {
         }
     }
 
-    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a wrong offset or a
-    /// request that hung. It replaces the explanation of missing values if it alone has a cause, or if that one only says
-    /// that values did not spread, and one of its nodes had stopped.
+    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state
+    /// reports, a wrong offset or a request that hung. The result replaces the current diagnosis
+    /// only if it explains more.
     pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(run.workload, self, whole.history, whole.messages);
-        let is_refuted = self
-            .diagnosis
-            .as_ref()
-            .is_some_and(|story| story.evidence == Some(Evidence::NoCause));
-        let has_anomaly = self.has_workload_anomaly();
-        let has_warning = |kind| run.warnings.iter().any(|warning| warning.kind == kind);
-        let is_among = |story: &Explanation, causes: &[Cause]| {
-            causes
-                .iter()
-                .any(|cause| story.cause_name == Some(cause.name()))
-        };
-        let known = self
-            .diagnosis
-            .as_ref()
-            .filter(|story| story.cause_name.is_some());
-        let explains_more = |story: &Explanation| match known {
-            None => !has_anomaly || story.cause_name.is_some(),
-            Some(known) => {
-                let has_node =
-                    |node: &String| known.events.iter().any(|event| event.place == *node);
-                is_among(story, &Cause::OF_STOPPED_NODE)
-                    && story.events.iter().any(|event| has_node(&event.place))
-            }
-        };
-        let explanation = match whole.stall {
-            _ if known.is_some_and(|story| !is_among(story, &Cause::OF_UNSENT_VALUES)) => None,
-            Some(stall) if is_refuted && stall.symptom == Symptom::MissingValues => None,
-            Some(stall) => Some(stall::explain_stall(&records, stall, run.warnings)),
-            None if !records.has_linked_messages() => None,
-            None if has_anomaly => stall::explain_hang(&records, run.warnings),
-            None => {
-                let has_conflict = has_warning(WarningKind::TwoLeaders)
-                    || has_warning(WarningKind::CommittedEntryChanged);
-                let may_hang =
-                    self.verdict() != Verdict::Valid || has_warning(WarningKind::UnansweredRequest);
-                has_conflict
-                    .then(|| conflict::explain(&records, whole.states))
-                    .flatten()
-                    .or_else(|| crash::explain_denial(&records, run.warnings))
-                    .or_else(|| commit::explain_lost(&records, run.warnings))
-                    .or_else(|| commit::explain_uncommitted(&records, run.warnings))
-                    .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
-            }
-        };
-        let explanation = explanation.or_else(|| stall::explain_timeouts(&records, run.warnings));
-        if explanation
-            .as_ref()
-            .is_some_and(|diagnosis| explains_more(&diagnosis.story))
+        let diagnosis = self
+            .find_other_failure(&records, whole, run.warnings)
+            .or_else(|| stall::explain_timeouts(&records, run.warnings));
+        if let Some(diagnosis) = diagnosis
+            && self.is_improved_by(&diagnosis.story)
         {
-            self.set_diagnosis(explanation);
+            self.set_diagnosis(Some(diagnosis));
             self.is_stall_diagnosis = whole.stall.is_some();
         }
+    }
+
+    fn find_other_failure(
+        &self,
+        records: &Records<'_>,
+        whole: &WholeRun<'_>,
+        warnings: &[Warning],
+    ) -> Option<Diagnosis> {
+        let has_final_cause = self
+            .diagnosis_with_cause()
+            .is_some_and(|story| !has_cause_among(story, &Cause::OF_UNSENT_VALUES));
+        if has_final_cause {
+            return None;
+        }
+        if let Some(stall) = whole.stall {
+            let is_refuted = self
+                .diagnosis
+                .as_ref()
+                .is_some_and(|story| story.evidence == Some(Evidence::NoCause));
+            if is_refuted && stall.symptom == Symptom::MissingValues {
+                return None;
+            }
+            return Some(stall::explain_stall(records, stall, warnings));
+        }
+        if !records.has_linked_messages() {
+            return None;
+        }
+        if self.has_workload_anomaly() {
+            return stall::explain_hang(records, warnings);
+        }
+
+        let has_warning = |kind| warnings.iter().any(|warning| warning.kind == kind);
+        let has_conflict =
+            has_warning(WarningKind::TwoLeaders) || has_warning(WarningKind::CommittedEntryChanged);
+        if has_conflict && let Some(diagnosis) = conflict::explain(records, whole.states) {
+            return Some(diagnosis);
+        }
+        let diagnosis = crash::explain_denial(records, warnings)
+            .or_else(|| commit::explain_lost(records, warnings))
+            .or_else(|| commit::explain_uncommitted(records, warnings));
+        let may_hang =
+            self.verdict() != Verdict::Valid || has_warning(WarningKind::UnansweredRequest);
+        if diagnosis.is_none() && may_hang {
+            return stall::explain_hang(records, warnings);
+        }
+        diagnosis
+    }
+
+    /// Returns whether `story` explains more than the current diagnosis. An anomaly without a cause
+    /// yields to any cause. One with a cause yields only if one of its nodes had stopped.
+    fn is_improved_by(&self, story: &Explanation) -> bool {
+        let Some(known) = self.diagnosis_with_cause() else {
+            return !self.has_workload_anomaly() || story.cause_name.is_some();
+        };
+        let is_known_place = |place: &str| known.events.iter().any(|event| event.place == place);
+        has_cause_among(story, &Cause::OF_STOPPED_NODE)
+            && story
+                .events
+                .iter()
+                .any(|event| is_known_place(&event.place))
+    }
+
+    fn diagnosis_with_cause(&self) -> Option<&Explanation> {
+        self.diagnosis
+            .as_ref()
+            .filter(|story| story.cause_name.is_some())
     }
 
     fn set_diagnosis(&mut self, diagnosis: Option<Diagnosis>) {
@@ -213,10 +242,11 @@ impl Results {
     #[doc(hidden)]
     pub fn event_lines(&self) -> Vec<String> {
         let mut lines = self.diagnosis().map_or_else(Vec::new, Explanation::lines);
-        match self.diagnosis().map(|story| &story.picture) {
-            _ if self.exchange.is_empty() => {}
-            Some(Picture::Cycle(transactions)) => lines.truncate(transactions.len()),
-            _ => lines.clear(),
+        if !self.exchange.is_empty() {
+            match self.diagnosis().map(|story| &story.picture) {
+                Some(Picture::Cycle(transactions)) => lines.truncate(transactions.len()),
+                _ => lines.clear(),
+            }
         }
         lines
             .iter()

@@ -49,14 +49,19 @@ impl<'a> Spread<'a> {
     /// Traces a value through the messages in `rows`, which all carry the value. `origins` lists the nodes that
     /// received the value directly from a client, each with the arrival time in microseconds.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
-        let from_clients = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
+        let from_clients = origins
+            .iter()
+            .map(|(&node, &at_us)| (node, Receipt { at_us, row: None }));
         let from_servers = rows.iter().filter_map(|&row| {
             let message = &table.rows[row];
-            Some((message.dest, message.received_us?, Some(row)))
+            let receipt = Receipt {
+                at_us: message.received_us?,
+                row: Some(row),
+            };
+            Some((message.dest, receipt))
         });
         let mut received = BTreeMap::new();
-        for (node, at_us, row) in from_clients.chain(from_servers) {
-            let receipt = Receipt { at_us, row };
+        for (node, receipt) in from_clients.chain(from_servers) {
             let earliest = received.entry(node).or_insert(receipt);
             *earliest = receipt.min(*earliest);
         }
@@ -100,6 +105,26 @@ impl<'a> Spread<'a> {
             is_node && !self.received.contains_key(endpoint)
         };
         let unreached_nodes: Vec<usize> = table.order().into_iter().filter(is_unreached).collect();
+        if unreached_nodes.is_empty() {
+            return None;
+        }
+        let mut text = format!("The path of value {value}: {}", self.describe_hops());
+        let mut nodes_by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for &node in &unreached_nodes {
+            let nodes = nodes_by_reason
+                .entry(self.describe_failed_attempts(node))
+                .or_default();
+            nodes.push(table.endpoints[node].clone());
+        }
+        for (reason, nodes) in nodes_by_reason {
+            text += &format!(". {} never got it: {reason}", abbreviated_list(nodes));
+        }
+        Some(text + ".")
+    }
+
+    /// Lists the first deliveries of the value in order, and counts the others.
+    fn describe_hops(&self) -> String {
+        let table = self.table;
         let mut receipts: Vec<_> = self.received.iter().collect();
         receipts.sort_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
         let hops = receipts.iter().take(HOPS_MAX).map(|(node, receipt)| {
@@ -111,21 +136,12 @@ impl<'a> Spread<'a> {
             format!("{from} to {to} at {at_secs:.3} s")
         });
         let hops: Vec<String> = hops.collect();
-        let mut text = format!("The path of value {value}: {}", hops.join(", "));
-        if let Some(remaining @ 1..) = receipts.len().checked_sub(HOPS_MAX) {
+        let mut text = hops.join(", ");
+        let remaining = receipts.len().saturating_sub(HOPS_MAX);
+        if remaining > 0 {
             text += &format!(", and to {remaining} more nodes");
         }
-        let mut nodes_by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for &node in &unreached_nodes {
-            let nodes = nodes_by_reason
-                .entry(self.describe_failed_attempts(node))
-                .or_default();
-            nodes.push(table.endpoints[node].clone());
-        }
-        for (reason, nodes) in nodes_by_reason {
-            text += &format!(". {} never got it: {reason}", abbreviated_list(nodes));
-        }
-        (!unreached_nodes.is_empty()).then_some(text + ".")
+        text
     }
 
     /// Returns a clause that explains why the value did not reach `node`.

@@ -42,12 +42,22 @@ impl Explanation {
 fn annotate_set_membership(timeline: &mut Timeline, states: &StateLog, event: usize, value: &str) {
     let marks = timeline.marks.iter_mut();
     for mark in marks.filter(|mark| mark.event == event && mark.shape == Shape::Operation) {
-        let reported_state = last_state(states, &timeline.lanes[mark.lanes[0]], mark.from);
-        let membership =
-            reported_state.and_then(|reported_state| describe_membership(&reported_state, value));
-        mark.beside
-            .extend(membership.map(|description| format!("state: {description}")));
+        let node = &timeline.lanes[mark.lanes[0]];
+        if let Some(state) = last_state(states, node, mark.from)
+            && let Some(membership) = describe_membership(&state, value)
+        {
+            mark.beside.push(format!("state: {membership}"));
+        }
     }
+}
+
+/// The role that a node had reported when one of its operations began.
+struct ReportedRole {
+    at: Duration,
+    /// The index of the operation's mark.
+    mark_index: usize,
+    is_leader: bool,
+    description: String,
 }
 
 /// Annotates the last operation of each node with that node's role. Adds nothing if there is exactly one leader and
@@ -60,23 +70,26 @@ fn annotate_roles(timeline: &mut Timeline, states: &StateLog) {
             *latest = (*latest).max((mark.from, mark_index));
         }
     }
-    let roles = last_operation_by_lane
+    let mut roles: Vec<ReportedRole> = last_operation_by_lane
         .into_iter()
         .filter_map(|(lane, (at, mark_index))| {
-            let reported_state = last_state(states, &timeline.lanes[lane], at)?;
-            let is_leader = LEADER_ROLES.contains(&reported_state["role"].as_str()?);
-            Some(((at, mark_index), is_leader, describe_role(&reported_state)?))
-        });
-    let mut roles: Vec<_> = roles.collect();
-    roles.sort();
-    let leader_count = roles.iter().filter(|(_, is_leader, _)| *is_leader).count();
-    if leader_count == 1 && roles.last().is_some_and(|(_, is_leader, _)| *is_leader) {
+            let state = last_state(states, &timeline.lanes[lane], at)?;
+            Some(ReportedRole {
+                at,
+                mark_index,
+                is_leader: LEADER_ROLES.contains(&state["role"].as_str()?),
+                description: describe_role(&state)?,
+            })
+        })
+        .collect();
+    roles.sort_by_key(|role| (role.at, role.mark_index));
+    let leader_count = roles.iter().filter(|role| role.is_leader).count();
+    if leader_count == 1 && roles.last().is_some_and(|role| role.is_leader) {
         return;
     }
-    for ((_, mark_index), _, role) in roles {
-        timeline.marks[mark_index]
-            .beside
-            .push(format!("state: {role}"));
+    for role in roles {
+        let annotation = format!("state: {}", role.description);
+        timeline.marks[role.mark_index].beside.push(annotation);
     }
 }
 

@@ -1,4 +1,6 @@
-//! Tells what happened to a value in one key of a service: who stored it, what overwrote it, and which read missed it.
+//! Describes what happened to a value in one key of a service: who stored it, what overwrote it,
+//! and which read missed it.
+//!
 //! Logs, commits, counters, sets and transactions all use this module.
 
 use serde_json::Value as Json;
@@ -12,15 +14,26 @@ use super::records::{Records, Row, to_history_time};
 /// The headline and the picture quote a value only if it has at most this many characters.
 const SHORT_VALUE_CHARS: usize = 16;
 
+/// A write to one key of a service, and the later accesses that lost or missed its value.
 #[derive(Clone, Copy)]
 pub(super) struct Story<'a> {
     /// All accesses to the key, in order.
     pub accesses: &'a [Access],
+    /// The write that stored the value.
     pub stored: &'a Access,
     /// The next write, if it undid `stored`.
     pub overwrite: Option<&'a Access>,
     /// The read that should have returned the value.
     pub read: Option<&'a Access>,
+}
+
+/// The reads behind a lost update.
+#[derive(Clone, Copy)]
+pub(super) struct Race<'a> {
+    /// The read on which the overwrite was based. It lacked the stored value.
+    pub read: &'a Access,
+    /// The first writer's read, if it had the same result.
+    pub twin: Option<&'a Access>,
 }
 
 impl<'a> Story<'a> {
@@ -40,13 +53,11 @@ impl<'a> Story<'a> {
         records.accesses().iter().flat_map(|accesses| {
             let writes = accesses.iter().filter(|access| !access.is_read);
             writes.clone().zip(writes.skip(1)).map(|(stored, next)| {
-                (
-                    Story {
-                        overwrite: Some(next),
-                        ..Story::new(accesses, stored)
-                    },
-                    next,
-                )
+                let story = Story {
+                    overwrite: Some(next),
+                    ..Story::new(accesses, stored)
+                };
+                (story, next)
             })
         })
     }
@@ -70,9 +81,9 @@ impl<'a> Story<'a> {
             .filter(|previous| previous.is_read)
     }
 
-    /// If the overwrite is a plain write that followed a read without the stored value, returns that read. Also returns
-    /// the first writer's read, if it had the same result.
-    pub fn race(&self, records: &Records<'_>) -> Option<(&'a Access, Option<&'a Access>)> {
+    /// Returns the race if the overwrite is a plain write that followed a read without the stored
+    /// value.
+    pub fn race(&self, records: &Records<'_>) -> Option<Race<'a>> {
         let write = self
             .overwrite
             .filter(|access| records.kind(&records.table.rows[access.request]) == "write")?;
@@ -82,24 +93,24 @@ impl<'a> Story<'a> {
             .filter(|other| other.value == read.value && other.request != read.request);
         let is_lost =
             self.stored.value != read.value && (self.stored.value != write.value || twin.is_some());
-        is_lost.then_some((read, twin))
+        is_lost.then_some(Race { read, twin })
     }
 
     /// Like `race`, but returns `None` if the node made that read for another request than the overwrite. This is too slow
     /// for a search.
-    fn linked_race(&self, records: &Records<'_>) -> Option<(&'a Access, Option<&'a Access>)> {
+    fn linked_race(&self, records: &Records<'_>) -> Option<Race<'a>> {
         let write = self.overwrite?;
         self.race(records)
-            .filter(|(read, _)| !records.are_unrelated([read.request, write.request]))
+            .filter(|race| !records.are_unrelated([race.read.request, write.request]))
     }
 
     /// Returns a copy of `draft` with the story's events.
     pub fn events<'d>(&self, draft: &Draft<'d>) -> Draft<'d> {
         let mut draft = draft.clone();
-        let (base, twin) = self.linked_race(draft.records).unzip();
+        let race = self.linked_race(draft.records);
         for (access, tone) in [
-            (twin.flatten(), Tone::Past),
-            (base, Tone::Past),
+            (race.and_then(|race| race.twin), Tone::Past),
+            (race.map(|race| race.read), Tone::Past),
             (Some(self.stored), Tone::Established),
             (self.overwrite, Tone::Wrong),
             (self.read, Tone::Wrong),
@@ -116,48 +127,79 @@ impl<'a> Story<'a> {
     /// Adds the events, and blames the overwrite. Without one, blames the read, which must be stale.
     pub fn tell<'d>(&self, draft: &Draft<'d>) -> Attribution<'d> {
         let records = draft.records;
-        let table = records.table;
-        let mut draft = self.events(draft);
-        let stored = &table.rows[self.stored.request];
-        let [writer, service] = table.ends(stored);
+        let draft = self.events(draft);
         let Some(culprit) = self.overwrite.or(self.read) else {
             return draft.without_cause();
         };
-        let node = &*table.endpoints[culprit.node];
-        let request = &table.rows[culprit.request];
         if culprit.is_read {
-            let remark = match records.kind(request) {
-                "read" => String::new(),
-                kind => format!("; a {kind} that changes nothing can be stale too"),
-            };
-            let old = value_or(culprit, "an old state");
-            let new = value_or(self.stored, "a newer one");
-            let clause = format!(
-                "{service} answered {node} with {old}, although {writer} had written {new}{remark}"
-            );
-            return draft.blame(Cause::StaleServiceRead, clause);
+            draft.blame(
+                Cause::StaleServiceRead,
+                self.describe_stale_read(records, culprit),
+            )
+        } else if let Some(race) = self.linked_race(records) {
+            draft.blame(
+                Cause::LostUpdate,
+                self.describe_lost_update(records, race, culprit),
+            )
+        } else {
+            self.blame_overwrite(draft, culprit)
         }
-        if let Some((read, twin)) = self.linked_race(records) {
-            let old = value_or(read, "the same state");
-            let reads = match twin {
-                _ if stored.received_us < table.rows[read.request].received_us => {
-                    format!("{service} answered {node} with an old value")
-                }
-                Some(_) if writer == node => format!("{node} read {old} from {service} twice"),
-                Some(_) => format!("{writer} and {node} both read {old} from {service}"),
-                None => format!("{node} had read an older value from {service}"),
-            };
-            let writes = match short_value(self.stored).zip(short_value(culprit)) {
-                _ if writer == node => "and its second write overwrote its first".to_owned(),
-                Some((first, second)) => {
-                    format!("{writer} wrote {first}, and {node} overwrote that with {second}")
-                }
-                None => format!("and {node} overwrote {writer}'s write"),
-            };
-            return draft.blame(Cause::LostUpdate, format!("{reads}, {writes}"));
-        }
+    }
+
+    fn describe_stale_read(&self, records: &Records<'_>, read: &Access) -> String {
+        let table = records.table;
+        let [writer, service] = table.ends(&table.rows[self.stored.request]);
+        let node = &*table.endpoints[read.node];
+        let remark = match records.kind(&table.rows[read.request]) {
+            "read" => String::new(),
+            kind => format!("; a {kind} that changes nothing can be stale too"),
+        };
+        let old = value_or(read, "an old state");
+        let new = value_or(self.stored, "a newer one");
+        format!("{service} answered {node} with {old}, although {writer} had written {new}{remark}")
+    }
+
+    fn describe_lost_update(
+        &self,
+        records: &Records<'_>,
+        race: Race<'_>,
+        overwrite: &Access,
+    ) -> String {
+        let table = records.table;
+        let stored = &table.rows[self.stored.request];
+        let [writer, service] = table.ends(stored);
+        let node = &*table.endpoints[overwrite.node];
+        let old = value_or(race.read, "the same state");
+        let is_read_stale = stored.received_us < table.rows[race.read.request].received_us;
+        let reads = if is_read_stale {
+            format!("{service} answered {node} with an old value")
+        } else if race.twin.is_none() {
+            format!("{node} had read an older value from {service}")
+        } else if writer == node {
+            format!("{node} read {old} from {service} twice")
+        } else {
+            format!("{writer} and {node} both read {old} from {service}")
+        };
+        let writes = if writer == node {
+            "and its second write overwrote its first".to_owned()
+        } else if let Some((first, second)) = short_value(self.stored).zip(short_value(overwrite)) {
+            format!("{writer} wrote {first}, and {node} overwrote that with {second}")
+        } else {
+            format!("and {node} overwrote {writer}'s write")
+        };
+        format!("{reads}, {writes}")
+    }
+
+    /// Blames an overwrite that no race explains, and the kill of its node in between, if any.
+    fn blame_overwrite<'d>(&self, mut draft: Draft<'d>, overwrite: &Access) -> Attribution<'d> {
+        let records = draft.records;
+        let table = records.table;
+        let stored = &table.rows[self.stored.request];
+        let request = &table.rows[overwrite.request];
+        let [writer, service] = table.ends(stored);
+        let node = &*table.endpoints[overwrite.node];
         let old = value_or(self.stored, "a value");
-        let new = value_or(culprit, "another value");
+        let new = value_or(overwrite, "another value");
         let clause = format!(
             "{writer} wrote {old} to key {} of {service}, and {node} overwrote that with {new}",
             self.stored.key
@@ -240,7 +282,10 @@ pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, tone: Tone) {
 fn short_value(access: &Access) -> Option<String> {
     match &access.value {
         Json::Null if access.is_read => Some("an empty key".to_owned()),
-        value => Some(value.to_string()).filter(|text| text.chars().count() <= SHORT_VALUE_CHARS),
+        value => {
+            let text = value.to_string();
+            (text.chars().count() <= SHORT_VALUE_CHARS).then_some(text)
+        }
     }
 }
 

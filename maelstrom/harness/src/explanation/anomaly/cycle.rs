@@ -40,22 +40,20 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             writer_in_fractured_read(dependencies).is_none(),
         )
     });
-    let anomalies = cycles
+    cycles
         .into_iter()
         .filter_map(|(anomaly_name, dependencies)| {
             let operations = dependencies
                 .iter()
                 .map(|dependency| records.history.get(dependency.first))
                 .collect::<Option<_>>()?;
-            Some(
-                Cycle {
-                    operations,
-                    dependencies,
-                }
-                .describe(records, anomaly_name),
-            )
-        });
-    anomalies.collect()
+            let cycle = Cycle {
+                operations,
+                dependencies,
+            };
+            Some(cycle.describe(records, anomaly_name))
+        })
+        .collect()
 }
 
 /// A cycle of transactions, with the dependency from each transaction to the next.
@@ -102,12 +100,12 @@ fn describe_dependency(dependency: &Dependency, first: &str, second: &str) -> [S
 /// If the cycle is a fractured read, returns the index of the writing transaction. In a fractured read, one transaction
 /// sees only some of another transaction's writes.
 fn writer_in_fractured_read(dependencies: &[Dependency]) -> Option<usize> {
-    match [
-        dependencies.first()?.relation,
-        dependencies.get(1)?.relation,
-    ] {
-        ["wr", "rw"] if dependencies.len() == 2 => Some(0),
-        ["rw", "wr"] if dependencies.len() == 2 => Some(1),
+    let [first, second] = dependencies else {
+        return None;
+    };
+    match [first.relation, second.relation] {
+        ["wr", "rw"] => Some(0),
+        ["rw", "wr"] => Some(1),
         _ => None,
     }
 }
@@ -141,44 +139,7 @@ impl<'a> Cycle<'a> {
             );
         };
         if let Some(writer) = writer_in_fractured_read(dependencies) {
-            let reader = 1 - writer;
-            let seen_dependency = &dependencies[writer];
-            let missed_dependency = &dependencies[reader];
-            // For example, "n1 exposed", or "client 3 saw" if the node is unknown.
-            let reader_phrase =
-                records.subject_and_verb(&[self.operations[reader]], ["exposed", "saw"]);
-            let [version, key, next, other_key] = [
-                &seen_dependency.version,
-                &seen_dependency.key,
-                &missed_dependency.next,
-                &missed_dependency.key,
-            ]
-            .map(format_value);
-            let has_seen_it_too = records.workload.reads(self.operations[reader]).any(|read| {
-                let values = read.value.as_seq().unwrap_or(slice::from_ref(read.value));
-                Some(read.key) == missed_dependency.key.as_ref()
-                    && values
-                        .iter()
-                        .any(|value| Some(value) == missed_dependency.next.as_ref())
-            });
-            let reread_phrase =
-                records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
-            let writer = writer + 1;
-            let reader = reader + 1;
-            if has_seen_it_too {
-                return (
-                    format!("{reread_phrase} two versions of key {other_key} in one transaction"),
-                    format!(
-                        "one read of T{reader} saw value {next}, which T{writer} wrote, and another did not"
-                    ),
-                );
-            }
-            return (
-                format!("{reader_phrase} only a part of transaction T{writer}"),
-                format!(
-                    "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other_key}"
-                ),
-            );
+            return self.fractured_read_headline(records, writer);
         }
         match [dependencies[0].relation, dependencies[1].relation] {
             ["rw", "rw"] => (
@@ -199,6 +160,48 @@ impl<'a> Cycle<'a> {
             ),
             _ => (contradiction_claim, format!("{first}, but {second}")),
         }
+    }
+
+    /// Returns the two halves of the headline for a fractured read of the transaction `writer`.
+    fn fractured_read_headline(&self, records: &Records<'_>, writer: usize) -> (String, String) {
+        let reader = 1 - writer;
+        let seen_dependency = &self.dependencies[writer];
+        let missed_dependency = &self.dependencies[reader];
+        // For example, "n1 exposed", or "client 3 saw" if the node is unknown.
+        let reader_phrase =
+            records.subject_and_verb(&[self.operations[reader]], ["exposed", "saw"]);
+        let [version, key, next, other_key] = [
+            &seen_dependency.version,
+            &seen_dependency.key,
+            &missed_dependency.next,
+            &missed_dependency.key,
+        ]
+        .map(format_value);
+        let has_seen_it_too = records.workload.reads(self.operations[reader]).any(|read| {
+            let values = read.value.as_seq().unwrap_or(slice::from_ref(read.value));
+            Some(read.key) == missed_dependency.key.as_ref()
+                && values
+                    .iter()
+                    .any(|value| Some(value) == missed_dependency.next.as_ref())
+        });
+        let reread_phrase =
+            records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
+        let writer = writer + 1;
+        let reader = reader + 1;
+        if has_seen_it_too {
+            return (
+                format!("{reread_phrase} two versions of key {other_key} in one transaction"),
+                format!(
+                    "one read of T{reader} saw value {next}, which T{writer} wrote, and another did not"
+                ),
+            );
+        }
+        (
+            format!("{reader_phrase} only a part of transaction T{writer}"),
+            format!(
+                "T{reader} saw its write of value {version} to key {key}, but not its write of value {next} to key {other_key}"
+            ),
+        )
     }
 
     /// Returns the claim for a stale read: the transaction at index `reader` missed an acknowledged write.
@@ -239,9 +242,9 @@ impl<'a> Cycle<'a> {
             let text = format!(
                 "{prefix}{first} (operation {number}{node}) comes before {second}: {clause}{proof}."
             );
-            let invoked_at = records.invocation_and_completion(operation).0.time;
+            let (invocation, _) = records.invocation_and_completion(operation);
             let record = Record::Operation(operation.index);
-            draft.add_event(invoked_at, &records.node(operation), text, record);
+            draft.add_event(invocation.time, &records.node(operation), text, record);
             transactions.push(Transaction {
                 client: records.client(operation) + &records.node_phrase(operation, " on "),
                 parts: self.shown_micro_ops(index),
@@ -250,6 +253,7 @@ impl<'a> Cycle<'a> {
             clauses.push(clause);
         }
         let (claim, detail) = self.headline_parts(records, &clauses);
+        // Prefer a dependency in which a read missed a write.
         let main_dependency = self
             .dependencies
             .iter()
@@ -276,39 +280,38 @@ impl<'a> Cycle<'a> {
         let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();
         };
-        [(first, second, a, b), (second, first, b, a)]
-            .into_iter()
-            .filter(|(dependency, reverse_dependency, ..)| {
-                dependency.relation == "rw"
-                    && ["realtime", "process", "rw"].contains(&reverse_dependency.relation)
-            })
-            .filter_map(|(dependency, reverse_dependency, reader, write)| {
-                let key = dependency.key.as_ref()?;
-                let value = dependency.next.as_ref()?;
-                let miss = MissedWrite {
-                    write,
-                    missed_by: reader,
-                    key,
-                    expected_value: value,
-                };
-                // In write skew, the read may precede the write, so nothing was lost.
-                let read = if reverse_dependency.relation == "rw" {
-                    None
-                } else {
-                    records.request_row(reader)
-                };
-                Some([
-                    Symptom::MissedWrite(miss),
-                    Symptom::LostWrite {
-                        write,
-                        read,
-                        key,
-                        value,
-                    },
-                ])
-            })
-            .flatten()
-            .collect()
+        let mut symptoms = Vec::new();
+        for (dependency, reverse, missed_by, write) in
+            [(first, second, a, b), (second, first, b, a)]
+        {
+            let is_write_skew = reverse.relation == "rw";
+            let is_stale_read = matches!(reverse.relation, "realtime" | "process");
+            if dependency.relation != "rw" || !(is_write_skew || is_stale_read) {
+                continue;
+            }
+            let (Some(key), Some(value)) = (&dependency.key, &dependency.next) else {
+                continue;
+            };
+            symptoms.push(Symptom::MissedWrite(MissedWrite {
+                write,
+                missed_by,
+                key,
+                expected_value: value,
+            }));
+            // In write skew, the read may precede the write, so nothing was lost.
+            let read = if is_write_skew {
+                None
+            } else {
+                records.request_row(missed_by)
+            };
+            symptoms.push(Symptom::LostWrite {
+                write,
+                read,
+                key,
+                value,
+            });
+        }
+        symptoms
     }
 
     /// Selects up to `MICRO_OPS_MAX` of a transaction's micro-operations, and describes each as a `Part` of the
@@ -334,14 +337,13 @@ impl<'a> Cycle<'a> {
             let has_missed_a_write = outgoing.relation == "rw" && outgoing_op == Some(op_index);
             // Find the events that this micro-operation illustrates. Event `i` describes the outgoing dependency of
             // transaction `i`.
-            let events = [
-                (outgoing_op, transaction),
-                (incoming_op, previous_transaction),
-            ]
-            .into_iter()
-            .filter(|(evidence_op, _)| *evidence_op == Some(op_index))
-            .map(|(_, event)| event)
-            .collect();
+            let mut events = Vec::new();
+            if outgoing_op == Some(op_index) {
+                events.push(transaction);
+            }
+            if incoming_op == Some(op_index) {
+                events.push(previous_transaction);
+            }
             Part {
                 text: shortened(
                     &step_in_words(&micro_ops[op_index], LIST_ELEMENTS_MAX),

@@ -58,9 +58,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     }
     let mut claim = quote_checker(&contradiction.text);
     if let Some(&first) = operations.first()
-        && let Some(Phrase::Answered(answer)) = records
-            .workload
-            .phrase(first, records.invocation_and_completion(first).1)
+        && let (_, completion) = records.invocation_and_completion(first)
+        && let Some(Phrase::Answered(answer)) = records.workload.phrase(first, completion)
     {
         let request = format!("the {} {}", first.f, first.value);
         let answer = shortened(&answer, VALUE_CHARS_MAX);
@@ -74,8 +73,10 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         draft.add_operation(operation, Tone::Wrong);
     }
     draft.subject.key.clone_from(&contradiction.key);
-    let has_events = !draft.events.is_empty();
-    has_events.then(|| Anomaly {
+    if draft.events.is_empty() {
+        return None;
+    }
+    Some(Anomaly {
         symptoms: entries
             .into_iter()
             .filter_map(|entry| failed_write_symptom(records, entry))
@@ -183,12 +184,24 @@ fn describe_duplicate_id<'a>(
     })
 }
 
-/// Returns three fields of the reply to a `leader` operation: the node that replied, the leader that it reported, and
-/// the term.
-fn leader_reply(records: &Records<'_>, operation: &Operation) -> Option<[String; 3]> {
-    let completion = records.ok_completion(operation)?;
-    let field = |name: &str| completion.value.get(name).map(Value::to_prose);
-    Some([field("node")?, field("leader")?, field("term")?])
+/// The reply to a `leader` operation.
+struct LeaderReply {
+    /// The node that replied.
+    node: String,
+    leader: String,
+    term: String,
+}
+
+impl LeaderReply {
+    fn of(records: &Records<'_>, operation: &Operation) -> Option<LeaderReply> {
+        let completion = records.ok_completion(operation)?;
+        let field = |name: &str| completion.value.get(name).map(Value::to_prose);
+        Some(LeaderReply {
+            node: field("node")?,
+            leader: field("leader")?,
+            term: field("term")?,
+        })
+    }
 }
 
 /// Describes two nodes that were leaders in the same term.
@@ -196,16 +209,20 @@ fn describe_two_leaders<'a>(
     records: &Records<'_>,
     invocations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
-    let operations = *invocations.first_chunk()?;
-    let [first, second] = operations.map(|operation| leader_reply(records, operation));
-    let [a, leader_of_a, term] = first?;
-    let [b, leader_of_b, _] = second?;
-    let detail = match (a == b, a == leader_of_a && b == leader_of_b) {
-        (true, _) => format!("{a} reported first one and then the other"),
-        (_, true) => "each reported itself as the leader".to_owned(),
-        _ => format!("according to {a} and {b}"),
+    let operations @ [first, second] = *invocations.first_chunk()?;
+    let a = LeaderReply::of(records, first)?;
+    let b = LeaderReply::of(records, second)?;
+    let detail = if a.node == b.node {
+        format!("{} reported first one and then the other", a.node)
+    } else if a.node == a.leader && b.node == b.leader {
+        "each reported itself as the leader".to_owned()
+    } else {
+        format!("according to {} and {}", a.node, b.node)
     };
-    let claim = format!("{leader_of_a} and {leader_of_b} were both leaders in term {term}");
+    let claim = format!(
+        "{} and {} were both leaders in term {}",
+        a.leader, b.leader, a.term
+    );
     Some(Conflict {
         operations,
         claim,
@@ -222,8 +239,16 @@ fn describe_split_brain<'a>(
 ) -> Option<Conflict<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
-    let [a, _, a_term] = leader_reply(records, a_first)?;
-    let [b, _, b_term] = leader_reply(records, b_first)?;
+    let LeaderReply {
+        node: a,
+        term: a_term,
+        ..
+    } = LeaderReply::of(records, a_first)?;
+    let LeaderReply {
+        node: b,
+        term: b_term,
+        ..
+    } = LeaderReply::of(records, b_first)?;
     for (node, term, from, to) in [
         (&a, &a_term, a_first, a_last),
         (&b, &b_term, b_first, b_last),
@@ -262,11 +287,13 @@ fn describe_term_regression<'a>(
     records: &Records<'_>,
     invocations: &[&'a Operation],
 ) -> Option<Conflict<'a>> {
-    let operations = *invocations.first_chunk()?;
-    let [old, new] = operations.map(|operation| leader_reply(records, operation));
-    let [node, _, old_term] = old?;
-    let [_, _, new_term] = new?;
-    let claim = format!("{node} went back from term {old_term} to term {new_term}");
+    let operations @ [earlier, later] = *invocations.first_chunk()?;
+    let old = LeaderReply::of(records, earlier)?;
+    let new = LeaderReply::of(records, later)?;
+    let claim = format!(
+        "{} went back from term {} to term {}",
+        old.node, old.term, new.term
+    );
     Some(Conflict {
         operations,
         claim,

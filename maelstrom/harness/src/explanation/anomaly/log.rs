@@ -100,7 +100,7 @@ fn describe_collision<'a>(
         expected_value: message,
     };
     let [a, b] = pair.map(|send| {
-        let label = format!("{} at offset {offset}", send.messages[0].1.to_prose());
+        let label = format!("{} at offset {offset}", send.first_message().to_prose());
         let label_and_text = [label, send.describe_send(records, &key.to_prose())];
         draft.add_labeled_operation(
             send.operation,
@@ -272,7 +272,7 @@ impl<'a> AffectedMessages<'a> {
             views
                 .iter()
                 .filter(|view| !view.is_send)
-                .max_by_key(|view| view.offset_range().1)
+                .max_by_key(|view| view.highest_offset())
         } else {
             None
         };
@@ -303,7 +303,7 @@ impl<'a> AffectedMessages<'a> {
         let (poll_invocation, _) = self.records.invocation_and_completion(poll.operation);
         let send = views
             .iter()
-            .filter(|view| view.is_send && self.contradiction.values.contains(view.messages[0].1))
+            .filter(|view| view.is_send && self.contradiction.values.contains(view.first_message()))
             .find(|send| {
                 send.operation.index < poll_invocation.index
                     && !poll.messages.contains(&send.messages[0])
@@ -312,7 +312,7 @@ impl<'a> AffectedMessages<'a> {
             write: send.operation,
             missed_by: poll.operation,
             key: self.key,
-            expected_value: send.messages[0].1,
+            expected_value: send.first_message(),
         }))
     }
 
@@ -333,10 +333,11 @@ impl<'a> AffectedMessages<'a> {
         };
         let send = views
             .iter()
-            .find(|view| view.is_send && view.messages[0].1 == value)?;
+            .find(|view| view.is_send && view.first_message() == value)?;
+        let (offset, _) = send.messages[0];
         Some(Symptom::LostWrite {
             write: send.operation,
-            read: last_poll_that_missed(self.records, self.key, send.messages[0].0, value),
+            read: last_poll_that_missed(self.records, self.key, offset, value),
             key: self.key,
             value,
         })

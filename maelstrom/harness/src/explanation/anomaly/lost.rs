@@ -6,7 +6,7 @@ use super::{Anomaly, MissingElement, Symptom};
 use crate::check::set_full::{LostElement, SetAnalysis};
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
-use crate::explanation::records::Records;
+use crate::explanation::records::{Records, SetRead};
 use crate::history::Operation;
 
 /// The maximum number of lost elements for which `find` builds examples.
@@ -21,46 +21,66 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(MAX_LOST_ELEMENTS) {
         let recent_reads = records.recent_set_reads(&lost.element);
-        // Make an example for every node whose last read lacks the element, because the loss is easier to explain at
-        // some nodes than at others. For example, suppose that n1 should have forwarded the element to n2, but the
-        // message to n1 was dropped. Both nodes lack the element, but n1 is closer to the cause.
-        let mut seen_nodes = BTreeSet::new();
-        // The reads are sorted from newest to oldest, so this keeps each node's last read.
-        let last_reads = recent_reads
-            .iter()
-            .filter(|recent_read| seen_nodes.insert(&recent_read.node));
-        // Ignore reads that began before the element was known to exist. `lost.known` is the history index at which the
-        // element was first acknowledged or returned by a read. If the run has final reads, only those had to return the
-        // element. An earlier one is the last of a node that stopped answering, which may have got the element later.
-        let reads_without_element = last_reads.filter(|last_read| {
-            !last_read.has_element
-                && (last_read.read.is_final() || !has_final_reads)
-                && records.invocation_and_completion(last_read.read).0.index > lost.known
-        });
-        let mut reads: Vec<&Operation> = reads_without_element
-            .map(|last_read| last_read.read)
-            .collect();
-        if reads.is_empty() {
-            // Fall back to the latest read that lacks the element, on any node.
-            reads.extend(records.history.get(lost.last_absent));
+        let mut reads = last_reads_without_element(records, lost, &recent_reads, has_final_reads);
+        // Fall back to the latest read that lacks the element, on any node.
+        if reads.is_empty()
+            && let Some(read) = records.history.get(lost.last_absent)
+        {
+            reads.push(read);
         }
         examples.extend(reads.into_iter().filter_map(|read| {
-            let node = records.node(read);
-            // For contrast, find the latest read that did contain the element. Prefer a read on the same node.
-            let reads_with_element = recent_reads
-                .iter()
-                .filter(|recent_read| recent_read.has_element);
-            let contrasting_read = reads_with_element
-                .max_by_key(|candidate| (candidate.node == node, candidate.read.index));
-            build_example(
-                records,
-                lost,
-                read,
-                contrasting_read.map(|candidate| candidate.read),
-            )
+            let contrast = contrasting_read(&recent_reads, &records.node(read));
+            build_example(records, lost, read, contrast)
         }));
     }
     examples
+}
+
+/// Returns each node's last read if it should have returned the lost element but did not.
+///
+/// The loss is easier to explain at some nodes than at others. For example, suppose that n1 should
+/// have forwarded the element to n2, but the message to n1 was dropped. Both nodes lack the
+/// element, but n1 is closer to the cause.
+fn last_reads_without_element<'a>(
+    records: &Records<'a>,
+    lost: &LostElement,
+    recent_reads: &[SetRead<'a>],
+    has_final_reads: bool,
+) -> Vec<&'a Operation> {
+    let mut seen_nodes = BTreeSet::new();
+    let mut reads = Vec::new();
+    // The reads are sorted from newest to oldest.
+    for SetRead {
+        read,
+        node,
+        has_element,
+    } in recent_reads
+    {
+        let is_last_on_node = seen_nodes.insert(node);
+        if !is_last_on_node || *has_element {
+            continue;
+        }
+        // If the run has final reads, only those had to return the element. An earlier read is the
+        // last of a node that stopped answering, which may have got the element later.
+        if has_final_reads && !read.is_final() {
+            continue;
+        }
+        // `lost.known` is the history index at which the element was first acknowledged or read.
+        let (invocation, _) = records.invocation_and_completion(read);
+        if invocation.index > lost.known {
+            reads.push(*read);
+        }
+    }
+    reads
+}
+
+/// Returns the latest read that did contain the element, preferably on `node`.
+fn contrasting_read<'a>(recent_reads: &[SetRead<'a>], node: &str) -> Option<&'a Operation> {
+    recent_reads
+        .iter()
+        .filter(|candidate| candidate.has_element)
+        .max_by_key(|candidate| (candidate.node == node, candidate.read.index))
+        .map(|candidate| candidate.read)
 }
 
 /// Builds an example in which `read` lacks the lost element. Returns `None` if no operation added that element.

@@ -168,27 +168,6 @@ impl<'a> Register<'a> {
         for call in &pattern.background {
             draft.add_operation(call.invocation, Tone::Past);
         }
-        let missed_write = pattern.missed_call.and_then(|missed_call| {
-            Some(Symptom::MissedWrite(MissedWrite {
-                write: missed_call.invocation,
-                missed_by: invalid_call.invocation,
-                key: self.key,
-                expected_value: missed_call.value_after()?,
-            }))
-        });
-        // If only failed operations wrote the value, one of them took effect, whenever that was.
-        let since = match pattern.witness {
-            Some(witness) if witness.has_failed => Duration::ZERO,
-            _ => self.last_overwrite(),
-        };
-        let failed_writes = self.failed_writes().filter_map(|call| {
-            Some(Symptom::FailedWriteWasRead {
-                operation: call.invocation,
-                key: self.key,
-                value: call.access.written?,
-                since,
-            })
-        });
         let witness_event = pattern.witness.map(|witness| {
             let event = draft.add_operation(witness.invocation, Tone::Established);
             let value = witness.value_after().unwrap_or(&Value::Nil).to_prose();
@@ -212,9 +191,35 @@ impl<'a> Register<'a> {
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),
-            symptoms: missed_write.into_iter().chain(failed_writes).collect(),
+            symptoms: self.symptoms(&pattern),
             ..Anomaly::new("not-linearizable", pattern.claim, draft)
         }
+    }
+
+    /// Returns the write that the invalid call missed, and the failed writes that it may have read.
+    fn symptoms(&self, pattern: &Pattern<'_, 'a>) -> Vec<Symptom<'a>> {
+        let missed_write = pattern.missed_call.and_then(|missed_call| {
+            Some(Symptom::MissedWrite(MissedWrite {
+                write: missed_call.invocation,
+                missed_by: self.invalid_call.invocation,
+                key: self.key,
+                expected_value: missed_call.value_after()?,
+            }))
+        });
+        // If only failed operations wrote the value, one of them took effect, whenever that was.
+        let since = match pattern.witness {
+            Some(witness) if witness.has_failed => Duration::ZERO,
+            _ => self.last_overwrite(),
+        };
+        let failed_writes = self.failed_writes().filter_map(|call| {
+            Some(Symptom::FailedWriteWasRead {
+                operation: call.invocation,
+                key: self.key,
+                value: call.access.written?,
+                since,
+            })
+        });
+        missed_write.into_iter().chain(failed_writes).collect()
     }
 
     /// Matches a read of a value that no operation wrote.
@@ -224,8 +229,11 @@ impl<'a> Register<'a> {
             .access
             .observed
             .filter(|value| !value.is_nil())?;
+        if self.writers(value).next().is_some() {
+            return None;
+        }
         let failed_write = self.failed_writes().next();
-        self.writers(value).next().is_none().then(|| Pattern {
+        Some(Pattern {
             claim: self.describe_observation(""),
             witness: failed_write,
             detail: Some(match failed_write {
@@ -244,9 +252,12 @@ impl<'a> Register<'a> {
                 && call.access.written.is_some_and(|written| written != value)
                 && call.ok_completion.is_some()
         };
-        let first_overwrite = self.other_calls.iter().find(|call| replaces(call));
+        let first_overwrite = self.other_calls.iter().find(|call| replaces(call))?;
         let background: Vec<&Call<'_>> = self.writers(value).collect();
-        let overwriters = [first_overwrite?.invocation, self.invalid_call.invocation];
+        if !replaces(&self.invalid_call) || background.len() != 1 {
+            return None;
+        }
+        let overwriters = [first_overwrite.invocation, self.invalid_call.invocation];
         let claim = format!(
             "{} two compare-and-sets from value {} for key {}",
             self.records
@@ -254,11 +265,11 @@ impl<'a> Register<'a> {
             value.to_prose(),
             self.key.to_prose()
         );
-        (replaces(&self.invalid_call) && background.len() == 1).then_some(Pattern {
+        Some(Pattern {
             claim,
             background,
-            witness: first_overwrite,
-            missed_call: first_overwrite,
+            witness: Some(first_overwrite),
+            missed_call: Some(first_overwrite),
             detail: Some("that value had been written only once"),
             states_delay: false,
         })
@@ -336,16 +347,15 @@ impl<'a> Register<'a> {
             .other_calls
             .iter()
             .find(|call| self.is_in_proof(call))?;
-        let both_are_reads = self
-            .invalid_call
-            .access
-            .written
-            .or(other_read.access.written)
-            .is_none();
+        let both_are_reads =
+            self.invalid_call.access.written.is_none() && other_read.access.written.is_none();
+        if !both_are_reads || self.proof.len() != 2 {
+            return None;
+        }
         let observation = self.describe_observation("");
         let other_node = self.records.node(other_read.invocation);
         let other_value = describe_value(other_read.access.observed?);
-        (both_are_reads && self.proof.len() == 2).then(|| Pattern {
+        Some(Pattern {
             claim: format!("{observation}, while {other_node} returned {other_value}"),
             background: Vec::new(),
             witness: Some(other_read),

@@ -13,7 +13,10 @@ use crate::history::Kind;
 
 /// Describes the first read that returned an element twice.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
-    records.results.workload_as::<TxnAnalysis>()?;
+    let is_transactional = records.results.workload_as::<TxnAnalysis>().is_some();
+    if !is_transactional {
+        return None;
+    }
     let contradiction = records
         .contradictions
         .iter()
@@ -46,7 +49,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let reader = records.subject_and_verb(&[read], ["returned", "read"]);
     let claim = format!("{reader} element {value} of key {name} more than once");
     Some(Anomaly {
-        detail: (records.is_unique(key, element))
+        detail: records
+            .is_unique(key, element)
             .then(|| "a client had appended it once".to_owned()),
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })

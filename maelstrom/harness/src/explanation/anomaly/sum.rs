@@ -44,16 +44,11 @@ fn describe_wrong_read<'a>(
             draft.add_operation(add, Tone::Plain);
         }
     }
-    let detail = first_impossible_read(records, wrong_read).map(|(read, violated_bound)| {
+    let mut detail = None;
+    if let Some((read, violated_bound)) = first_impossible_read(records, wrong_read) {
         draft.add_operation(read, Tone::Wrong);
-        // Build a phrase such as "n1 already returned" or, if the node is unknown, "client 1 had already read".
-        let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
-        let value = &read.value;
-        let read_secs = read.time.as_secs_f64();
-        format!(
-            "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {violated_bound}"
-        )
-    });
+        detail = Some(describe_impossible_read(records, read, violated_bound));
+    }
     // For contrast, find the last correct final read on a different node.
     let correct_read = analysis.final_reads.iter().rev().find(|read| {
         let mut errors = analysis.errors.iter();
@@ -92,6 +87,20 @@ fn describe_wrong_read<'a>(
     }
 }
 
+fn describe_impossible_read(
+    records: &Records<'_>,
+    read: &Operation,
+    violated_bound: i128,
+) -> String {
+    // For example, "n1 already returned", or "client 1 had already read" if the node is unknown.
+    let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
+    let value = &read.value;
+    let read_secs = read.time.as_secs_f64();
+    format!(
+        "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {violated_bound}"
+    )
+}
+
 /// Returns the first impossible read that precedes `wrong_read`, and the bound that the read violates. A read is
 /// impossible if its value is above the sum of the positive additions invoked so far, or below the sum of the negative
 /// ones.
@@ -101,20 +110,23 @@ fn first_impossible_read<'a>(
 ) -> Option<(&'a Operation, i128)> {
     let mut low = 0;
     let mut high = 0;
-    let mut operations = records
+    for op in records
         .history
         .clients()
-        .take_while(|op| op.index < wrong_read.index);
-    operations.find_map(|op| {
+        .take_while(|op| op.index < wrong_read.index)
+    {
         let value = amount(op);
-        if (&*op.f, op.kind) == ("add", Kind::Invoke) {
-            low += value.min(0);
-            high += value.max(0);
+        match (&*op.f, op.kind) {
+            ("add", Kind::Invoke) => {
+                low += value.min(0);
+                high += value.max(0);
+            }
+            ("read", Kind::Ok) if value > high => return Some((op, high)),
+            ("read", Kind::Ok) if value < low => return Some((op, low)),
+            _ => {}
         }
-        let is_read = (&*op.f, op.kind) == ("read", Kind::Ok);
-        let violated_bound = if value > high { high } else { low };
-        (is_read && !(low..=high).contains(&value)).then_some((op, violated_bound))
-    })
+    }
+    None
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use crate::explanation::access::Access;
 use crate::explanation::records::{Records, amount, to_history_time};
 use crate::explanation::story::Story;
 use crate::history::{Kind, Operation};
-use crate::trace::{EndpointRole, role, scalars};
+use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// The number of additions that are shown for a wrong sum without a cause. Each needs room for its exchange.
 const ADDS_MAX: usize = 2;
@@ -73,7 +73,7 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Attr
                 .detect_double_count(deltas)
                 .or_else(|| wrong_read.detect_dropped_additions(deltas))
         }),
-        Some(wrong_read.departure()),
+        Some(wrong_read.show_divergence()),
     ]);
     attributions
 }
@@ -100,6 +100,13 @@ struct Delta {
     amount: i128,
 }
 
+/// How often clients added one amount on other nodes, and how often it reached the reading node.
+#[derive(Clone, Copy, Default)]
+struct Tally {
+    added: usize,
+    arrived: usize,
+}
+
 impl<'a> WrongRead<'a> {
     /// Returns whether losing an addition of `amount` would cause an error with the observed sign. To ask the same
     /// about counting an addition twice, negate `amount`.
@@ -120,25 +127,27 @@ impl<'a> WrongRead<'a> {
         let count = losses.len();
         let share = |loss: i128| -loss * self.error.signum();
         // An addition with an unknown outcome may be among the losses.
-        let is_whole = |loss| share(loss) == gap || self.has_unknown_adds() && share(loss) > gap;
-        match (losses[0], losses.iter().copied().sum::<Option<i128>>()) {
-            (Some(loss), _) if is_whole(loss) => attribution,
-            (_, Some(total)) if is_whole(total) => {
-                let remark = format!("{count} such {noun} account for the whole difference");
-                attribution.with_extent(&remark, true)
-            }
-            (Some(loss), _) if (1..gap).contains(&share(loss)) => {
-                let mut remark = format!(
-                    "that accounts for {} of the difference of {gap}",
-                    share(loss)
-                );
+        let is_whole = |loss| share(loss) == gap || (self.has_unknown_adds() && share(loss) > gap);
+        let first_loss = losses[0];
+        let total_loss: Option<i128> = losses.iter().copied().sum();
+        if first_loss.is_some_and(is_whole) {
+            return attribution;
+        }
+        if total_loss.is_some_and(is_whole) {
+            let remark = format!("{count} such {noun} account for the whole difference");
+            return attribution.with_extent(&remark, true);
+        }
+        let remark = match first_loss.map(share) {
+            Some(part) if (1..gap).contains(&part) => {
+                let mut remark = format!("that accounts for {part} of the difference of {gap}");
                 if count > 1 {
                     remark += &format!(", and there were more such {noun}");
                 }
-                attribution.with_extent(&remark, false)
+                remark
             }
-            _ => attribution.with_extent("that may not account for the whole difference", false),
-        }
+            _ => "that may not account for the whole difference".to_owned(),
+        };
+        attribution.with_extent(&remark, false)
     }
 
     fn has_unknown_adds(&self) -> bool {
@@ -152,7 +161,7 @@ impl<'a> WrongRead<'a> {
         let records = self.records;
         let example = *service::lost_updates(records, |story, write| self.undoes_add(story, write))
             .first()?;
-        let loss = |story: &Story<'_>| difference(story.stored, story.race(records)?.0);
+        let loss = |story: &Story<'_>| difference(story.stored, story.race(records)?.read);
         // In a counter with negative additions, other overwrites move the sum the other way.
         let others = service::lost_updates(records, |story, write| {
             story.stored.request != example.stored.request
@@ -177,6 +186,7 @@ impl<'a> WrongRead<'a> {
                 ))
             })
             .collect();
+        // Put an addition first whose loss fits the sign of the error.
         refused.sort_by_key(|(amount, _)| !self.loss_matches_error_sign(*amount));
         let losses = Vec::from_iter(refused.iter().map(|(amount, _)| Some(*amount)));
         let (amount, example) = refused.into_iter().next()?;
@@ -232,12 +242,14 @@ impl<'a> WrongRead<'a> {
                 .iter()
                 .any(|add| self.loss_matches_error_sign(amount(add))),
         };
-        matches_error_sign
-            && self.may_hold_count(story.stored)
-            && self.may_hold_count(write)
-            && (story.stored.node != write.node
-                || is_single_add(base(story.stored), story.stored)
-                    && is_single_add(base(write), write))
+        if !matches_error_sign || !self.may_hold_count(story.stored) || !self.may_hold_count(write)
+        {
+            return false;
+        }
+        if story.stored.node != write.node {
+            return true;
+        }
+        is_single_add(base(story.stored), story.stored) && is_single_add(base(write), write)
     }
 
     /// Returns whether the written value could be a count. Some writes store no count: a node may write a random value
@@ -299,7 +311,7 @@ impl<'a> WrongRead<'a> {
 
     /// Selects the events for a wrong sum without a cause: the reading node's last read that matched the additions so far,
     /// its next read, and some of the additions in between.
-    fn departure(&self) -> Attribution<'a> {
+    fn show_divergence(&self) -> Attribution<'a> {
         let records = self.records;
         // The sum lies in this range if it has every acknowledged addition, and any of those in progress.
         let mut low = 0;
@@ -339,9 +351,8 @@ impl<'a> WrongRead<'a> {
         }
         // An addition that failed or took long is the most likely to have met a conflict or a retry.
         adds.sort_by_key(|add| {
-            let latency = add
-                .time
-                .saturating_sub(records.invocation_and_completion(add).0.time);
+            let (invocation, _) = records.invocation_and_completion(add);
+            let latency = add.time.saturating_sub(invocation.time);
             (add.kind == Kind::Ok, Reverse(latency))
         });
         let mut draft = self.draft.clone();
@@ -410,41 +421,48 @@ impl<'a> WrongRead<'a> {
         }
     }
 
+    /// Returns a tally for each amount that clients added on other nodes. Returns `None` if a delta
+    /// has any other amount. It is then the sum of a batch, which makes the tallies meaningless.
+    fn tally_by_amount(&self, deltas: &[Delta]) -> Option<BTreeMap<i128, Tally>> {
+        let mut tallies: BTreeMap<i128, Tally> = BTreeMap::new();
+        for add in &self.adds {
+            if self.records.node(add) != self.node {
+                tallies.entry(amount(add)).or_default().added += 1;
+            }
+        }
+        for delta in deltas {
+            tallies.get_mut(&delta.amount)?.arrived += self.arrivals(delta);
+        }
+        Some(tallies)
+    }
+
     /// Detects that the reading node counted an amount more often than clients added it. Nothing identifies the message
     /// that is a retry of another, so the cause only counts them.
     fn detect_double_count(&self, deltas: &[Delta]) -> Option<Attribution<'a>> {
         let records = self.records;
         let rows = &records.table.rows;
-        // For each amount, the number of additions on other nodes, and the number of arrivals.
-        let mut counts: BTreeMap<i128, [usize; 2]> = BTreeMap::new();
-        for add in self
-            .adds
-            .iter()
-            .filter(|add| records.node(add) != self.node)
-        {
-            counts.entry(amount(add)).or_default()[0] += 1;
-        }
-        for delta in deltas {
-            // Any other amount is the sum of a batch, which makes the counts meaningless.
-            counts.get_mut(&delta.amount)?[1] += self.arrivals(delta);
-        }
-        let example = deltas.iter().find(|delta| {
-            let message = &rows[delta.row];
-            let [added, arrived] = counts[&delta.amount];
+        let tallies = self.tally_by_amount(deltas)?;
+        let is_counted_twice = |amount: i128| {
+            let Tally { added, arrived } = tallies[&amount];
+            arrived > added && self.loss_matches_error_sign(-amount)
+        };
+        let may_be_repeated = |message: &MessageRow| {
             let is_ack_dropped = records
                 .answer(message)
                 .is_some_and(|ack| ack.received_us.is_none());
-            arrived > added
-                && self.loss_matches_error_sign(-delta.amount)
-                && (message.is_duplicated || is_ack_dropped)
-        });
-        let (amount, [added, arrived]) = example
-            .map(|delta| (delta.amount, counts[&delta.amount]))
-            .or_else(|| {
-                counts.into_iter().find(|(amount, [added, arrived])| {
-                    arrived > added && self.loss_matches_error_sign(-amount)
-                })
-            })?;
+            message.is_duplicated || is_ack_dropped
+        };
+        let example = deltas
+            .iter()
+            .find(|delta| is_counted_twice(delta.amount) && may_be_repeated(&rows[delta.row]));
+        let amount = match example {
+            Some(delta) => delta.amount,
+            None => tallies
+                .keys()
+                .copied()
+                .find(|&amount| is_counted_twice(amount))?,
+        };
+        let Tally { added, arrived } = tallies[&amount];
         if !self.read_equals_own_sum_plus_deltas(deltas) {
             return None;
         }
@@ -482,61 +500,68 @@ impl<'a> WrongRead<'a> {
         // With retries, the same addition can be dropped several times, so `dropped_sum` may exceed `deficit`.
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
-        (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
-            let mut draft = self.draft.clone();
-            let table = self.records.table;
-            let message = &table.rows[example.row];
-            let amount = example.amount.to_string();
-            let source = self.adds.iter().find(|add| {
-                self.records
-                    .request_row(add)
-                    .is_some_and(|request| self.records.is_sent_for(example.row, &[request]))
-            });
-            if let Some(add) = source {
-                draft.add_operation(add, Tone::Plain);
-            }
-            draft.add_message_with_default_text(message, Tone::Wrong, &amount, &amount);
-            draft.add_fault_that_dropped(message);
-            let [from, to] = table.ends(message);
-            let fate = table.fate(message);
-            let clause = format!(
-                "{from} sent {to} an addition of {amount}, and {fate}; \
-                 {to} counts only what arrived"
-            );
+        if !self.read_equals_own_sum_plus_deltas(deltas) || !explains_deficit {
+            return None;
+        }
+        let mut draft = self.draft.clone();
+        let table = self.records.table;
+        let message = &table.rows[example.row];
+        let amount = example.amount.to_string();
+        let source = self.adds.iter().find(|add| {
+            self.records
+                .request_row(add)
+                .is_some_and(|request| self.records.is_sent_for(example.row, &[request]))
+        });
+        if let Some(add) = source {
+            draft.add_operation(add, Tone::Plain);
+        }
+        draft.add_message_with_default_text(message, Tone::Wrong, &amount, &amount);
+        draft.add_fault_that_dropped(message);
+        let [from, to] = table.ends(message);
+        let fate = table.fate(message);
+        let clause = format!(
+            "{from} sent {to} an addition of {amount}, and {fate}; \
+             {to} counts only what arrived"
+        );
+        Some(
             draft
                 .blame(Cause::AdditionsDropped, clause)
-                .due_to_drop(message)
-        })
+                .due_to_drop(message),
+        )
     }
 
     /// Detects that the reading node counted only the additions of its own clients.
     fn detect_own_additions_only(&self) -> Option<Attribution<'a>> {
         let table = self.records.table;
         let own_sum = self.own_sum();
-        let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));
+        if !self.records.are_nodes_known(&[self.read])
+            || own_sum == 0
+            || own_sum != amount(self.read)
+        {
+            return None;
+        }
         // If no messages were recorded at all, assume that the node received some.
-        let has_received_messages = endpoint_pairs.len() == 0
-            || endpoint_pairs
-                .any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
-        (self.records.are_nodes_known(&[self.read]) && own_sum != 0 && own_sum == amount(self.read))
-            .then(|| {
-                let mut draft = self.draft.clone();
-                let missed_add = self.adds.iter().rfind(|add| {
-                    self.records.node(add) != self.node && self.records.ok_completion(add).is_some()
-                });
-                if let Some(add) = missed_add {
-                    draft.add_operation(add, Tone::Plain);
-                }
-                let suffix = if has_received_messages {
-                    "without what they added on other nodes"
-                } else {
-                    "and no node sent it a message"
-                };
-                let clause = format!(
-                    "that is the sum of what clients added on {}, {suffix}",
-                    self.node
-                );
-                draft.blame(Cause::OwnAdditionsOnly, clause)
-            })
+        let has_received_messages = table.rows.is_empty()
+            || table.rows.iter().any(|row| {
+                let [from, to] = table.ends(row);
+                to == self.node && role(from) != EndpointRole::Client
+            });
+        let mut draft = self.draft.clone();
+        let missed_add = self.adds.iter().rfind(|add| {
+            self.records.node(add) != self.node && self.records.ok_completion(add).is_some()
+        });
+        if let Some(add) = missed_add {
+            draft.add_operation(add, Tone::Plain);
+        }
+        let suffix = if has_received_messages {
+            "without what they added on other nodes"
+        } else {
+            "and no node sent it a message"
+        };
+        let clause = format!(
+            "that is the sum of what clients added on {}, {suffix}",
+            self.node
+        );
+        Some(draft.blame(Cause::OwnAdditionsOnly, clause))
     }
 }

@@ -13,7 +13,7 @@ use crate::explanation::Tone;
 use crate::explanation::phrases::Subject;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
-use crate::trace::{EndpointRole, MessageTable, role};
+use crate::trace::{MessageRow, MessageTable};
 
 /// Detects a premature error: a node forwarded a write of `value` for `key` to another server, but then told the client
 /// that the write had definitely failed. The error counts as premature only if that server received the write and did
@@ -28,29 +28,21 @@ pub(super) fn detect_premature_error<'a>(
     let table = records.table;
     let request = records.request_row(operation)?;
     let error = own_reply(table, request)?;
-    let message = rows_sent_while_handling(table, request, error)
-        .filter(|&row| {
-            let message = &table.rows[row];
-            let replied_us = records.answer(message).map(|reply| reply.sent_us);
-            let finished_us = message.received_us.map(|at_us| replied_us.unwrap_or(at_us));
-            finished_us.is_some_and(|at_us| to_history_time(at_us) >= since)
-                && !records.is_refused(message)
-        })
+    let forward = rows_sent_while_handling(table, request, error)
+        .filter(|&row| may_take_effect_since(records, &table.rows[row], since))
         .filter(|&row| records.copies(&records.payload(&table.rows[row]), [key, value]) > 0)
         .find(|&row| records.is_linked(row, request, [key, value]))?;
     let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
-    // The server's refusal may come in an envelope of the program's own.
-    let is_relayed = (message + 1..error).any(|row| {
-        let sent = &table.rows[message];
+    let message = &table.rows[forward];
+    // The server's refusal may be wrapped in a message of the program's own protocol.
+    let is_relayed = (forward + 1..error).any(|row| {
         let returned = &table.rows[row];
-        [returned.src, returned.dest] == [sent.dest, sent.src]
-            && scalars(table, row).contains(&code)
+        is_opposite(returned, message) && scalars(table, row).contains(&code)
     });
     if is_relayed {
         return None;
     }
     let mut draft = draft.clone();
-    let message = &table.rows[message];
     let [from, to] = table.ends(message);
     let f = &operation.f;
     draft.subject = Subject::value_of(key, value);
@@ -71,6 +63,23 @@ pub(super) fn detect_premature_error<'a>(
     Some(draft.blame(Cause::PrematureError, clause))
 }
 
+/// Returns whether a server received `message`, did not refuse it, and had not finished with it
+/// before `since`.
+fn may_take_effect_since(records: &Records<'_>, message: &MessageRow, since: Duration) -> bool {
+    let Some(received_us) = message.received_us else {
+        return false;
+    };
+    let finished_us = records
+        .answer(message)
+        .map_or(received_us, |reply| reply.sent_us);
+    to_history_time(finished_us) >= since && !records.is_refused(message)
+}
+
+/// Returns whether two messages travel between the same endpoints in opposite directions.
+fn is_opposite(a: &MessageRow, b: &MessageRow) -> bool {
+    a.src == b.dest && a.dest == b.src
+}
+
 /// Returns where and when an operation was executed, provided that the executing node replied from its local state
 /// alone. Returns `None` if that node exchanged messages with another server before it replied.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
@@ -84,7 +93,7 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
             let arrived_before_reply = incoming
                 .received_us
                 .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
-            [incoming.src, incoming.dest] == [outgoing.dest, outgoing.src] && arrived_before_reply
+            is_opposite(incoming, outgoing) && arrived_before_reply
         })
     });
     (!has_consulted_server).then_some(execution)
@@ -133,25 +142,31 @@ fn find_forwarded_request(
     let table = records.table;
     let rows = &table.rows;
     let reply = rows[request].answer?;
-    let copies = rows_sent_while_handling(table, request, reply).filter(|&row| {
-        // A copy either has the same message type as the request, or contains that type as a string in its body.
-        let kind = rows[request].kind;
-        role(table.ends(&rows[row])[1]) == EndpointRole::Node
-            && (rows[row].kind == kind
-                || scalars(table, row).contains(&(*table.kinds[kind]).into()))
-            && repeats(table, row, request)
-    });
-    let copies: Vec<Row> = copies.collect();
+    let kind = rows[request].kind;
+    // A copy either has the same message type as the request, or contains that type as a string.
+    let has_kind = |row: Row| {
+        rows[row].kind == kind || scalars(table, row).contains(&(*table.kinds[kind]).into())
+    };
+    let copies: Vec<Row> = rows_sent_while_handling(table, request, reply)
+        .filter(|&row| {
+            records.is_to_node(&rows[row]) && has_kind(row) && repeats(table, row, request)
+        })
+        .collect();
     // Sending the request to several nodes is replication, not forwarding.
     let receiver = rows[*copies.first()?].dest;
     if copies.iter().any(|&row| rows[row].dest != receiver) {
         return None;
     }
+    let (invocation, _) = records.invocation_and_completion(operation);
     let has_unique_write = records
         .workload
-        .writes(records.invocation_and_completion(operation).0)
+        .writes(invocation)
         .any(|write| records.is_unique(write.key, write.value));
     copies.into_iter().find(|&copy| {
+        let is_answered_directly = rows[copy].answer == Some(reply);
+        if is_answered_directly {
+            return true;
+        }
         let is_relayed = rows[copy].answer.is_some_and(|answer| {
             rows[answer]
                 .received_us
@@ -159,8 +174,7 @@ fn find_forwarded_request(
                 && records.is_refused(&rows[copy]) == records.is_refused(&rows[request])
                 && repeats(table, answer, reply)
         });
-        rows[copy].answer == Some(reply)
-            || is_relayed && (has_unique_write || records.is_copy_of(copy, request))
+        is_relayed && (has_unique_write || records.is_copy_of(copy, request))
     })
 }
 

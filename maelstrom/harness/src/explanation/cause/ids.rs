@@ -39,31 +39,40 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
     records.history.clients().filter(|op| op.kind == Kind::Ok)
 }
 
+/// A numeric ID, and the time of the reply that returned it.
+struct TimedId {
+    value: i128,
+    reply_nanos: i128,
+}
+
+impl TimedId {
+    /// Returns `None` unless the ID is an integer, or a string that holds one.
+    fn of(completion: &Operation) -> Option<TimedId> {
+        let id = &completion.value;
+        let value: i64 = id.as_int().or_else(|| id.as_str()?.parse().ok())?;
+        Some(TimedId {
+            value: value.into(),
+            reply_nanos: completion.time.as_nanos() as i128,
+        })
+    }
+}
+
 /// Detects that all IDs are wall-clock timestamps.
 pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let ids = ok_completions(records).map(|op| {
-        let id = op
-            .value
-            .as_int()
-            .map(i128::from)
-            .or_else(|| op.value.as_str()?.parse::<i64>().ok().map(i128::from));
-        Some((id?, op.time.as_nanos() as i128))
-    });
-    // Each pair is `(ID, reply time in nanoseconds)`.
-    let ids: Vec<(i128, i128)> = ids.collect::<Option<_>>()?;
-    let run_nanos = ids.last()?.1 - ids.first()?.1;
+    let ids: Vec<TimedId> = ok_completions(records)
+        .map(TimedId::of)
+        .collect::<Option<_>>()?;
+    let first = ids.first()?;
+    let run_nanos = ids.last()?.reply_nanos - first.reply_nanos;
     let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
-        let clock_offsets = || ids.iter().map(|(id, at_nanos)| id * unit_nanos - at_nanos);
+        let clock_offsets = || ids.iter().map(|id| id.value * unit_nanos - id.reply_nanos);
         let spread = clock_offsets().max().unwrap_or(0) - clock_offsets().min().unwrap_or(0);
         spread * OFFSET_TOLERANCE_DIVISOR < run_nanos
-            && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
+            && PLAUSIBLE_TIMESTAMPS.contains(&(first.value * unit_nanos))
     })?;
-    Some(
-        draft
-            .clone()
-            .blame(Cause::ClockIds, format!("the ids are timestamps in {unit}")),
-    )
+    let clause = format!("the ids are timestamps in {unit}");
+    Some(draft.clone().blame(Cause::ClockIds, clause))
 }
 
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
@@ -75,10 +84,13 @@ pub(super) fn detect_rounded_ids<'a>(
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
-    as_large_number(&records.ok_completion(duplicate)?.value)?;
+    let is_large = |id: &Value| as_large_number(id).is_some();
+    if !is_large(&records.ok_completion(duplicate)?.value) {
+        return None;
+    }
     let ids: BTreeSet<&Value> = ok_completions(records)
         .map(|op| &op.value)
-        .filter(|id| as_large_number(id).is_some())
+        .filter(|id| is_large(id))
         .collect();
     let are_all_printed_as = |print: fn(f64) -> String| {
         ids.iter().all(|id| {
@@ -113,14 +125,15 @@ pub(super) fn detect_restart<'a>(
     operations: [&Operation; 2],
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let [first, second] =
-        operations.map(
-            |operation| match execution_on_last_node(records, operation) {
-                Some(execution) => Some(execution.node),
-                None => records.known_node(operation),
-            },
-        );
-    let node = first.filter(|node| second.as_ref() == Some(node))?;
+    let executing_node = |operation| match execution_on_last_node(records, operation) {
+        Some(execution) => Some(execution.node),
+        None => records.known_node(operation),
+    };
+    let [first, second] = operations.map(executing_node);
+    let node = first?;
+    if second? != node {
+        return None;
+    }
     blame_kill_between(draft, &node, operations)
 }
 
@@ -145,11 +158,12 @@ pub(super) fn detect_same_sequence<'a>(
     // A node that keeps returning one constant does not generate a sequence.
     let is_sequence =
         prefix.len() == MIN_COMMON_PREFIX_LEN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
-    (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix).then(|| {
-        let start = list(prefix.iter().map(Value::to_prose));
-        let clause = format!("both nodes hand out the same sequence, which starts with {start}");
-        draft.clone().blame(Cause::SameIdSequence, clause)
-    })
+    if nodes[0] == nodes[1] || !is_sequence || prefix != other_prefix {
+        return None;
+    }
+    let start = list(prefix.iter().map(Value::to_prose));
+    let clause = format!("both nodes hand out the same sequence, which starts with {start}");
+    Some(draft.clone().blame(Cause::SameIdSequence, clause))
 }
 
 #[cfg(test)]

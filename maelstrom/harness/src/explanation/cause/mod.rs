@@ -60,27 +60,22 @@ pub(super) fn find<'a, 'e>(
         |(attribution, _): &(Attribution<'_>, _)| attribution.cause == Some(Cause::HoldersCrashed);
     if let Some(example) = examples.first()
         && !attributions.iter().any(blames_crash)
+        && let Some(attribution) = crash::detect_missing_target(example.draft.records)
     {
-        attributions.extend(
-            crash::detect_missing_target(example.draft.records)
-                .map(|attribution| (attribution, example)),
-        );
+        attributions.push((attribution, example));
     }
-    // Following one lost message displaces the colliding sends that the headline names, which only a cause justifies.
+    // The events of one lost message would replace the colliding sends that the headline names.
+    // That is justified only if they show a cause.
     attributions.retain(|(attribution, example)| {
         attribution.cause.is_some() || example.name != INCONSISTENT_OFFSETS
     });
     // Among equal causes, prefer few messages, and then early ones.
     attributions.sort_by_cached_key(|(attribution, _)| {
-        let messages: Vec<u64> = attribution
-            .draft
-            .events
-            .iter()
-            .filter_map(|event| match event.record {
-                Record::Message(id) => attribution.clause.as_ref().and(Some(id)),
-                Record::Operation(_) | Record::Fault(_) => None,
-            })
-            .collect();
+        let messages = if attribution.clause.is_some() {
+            cited_messages(&attribution.draft)
+        } else {
+            Vec::new()
+        };
         (
             attribution.cause.is_none(),
             attribution.clause.is_none(),
@@ -91,6 +86,18 @@ pub(super) fn find<'a, 'e>(
         )
     });
     attributions
+}
+
+/// Returns the IDs of the messages among a draft's events.
+fn cited_messages(draft: &Draft<'_>) -> Vec<u64> {
+    draft
+        .events
+        .iter()
+        .filter_map(|event| match event.record {
+            Record::Message(id) => Some(id),
+            Record::Operation(_) | Record::Fault(_) => None,
+        })
+        .collect()
 }
 
 /// Returns the message fields that carry the missing elements of a set, if those fields account for the last reads.
@@ -119,13 +126,8 @@ fn run_detectors<'a>(
 ) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     let follow = |write, read: Option<Row>, key, value| {
-        Loss::new(
-            records,
-            [records.request_row(write)?, read?],
-            key,
-            Lost::Element(value),
-        )?
-        .follow(draft)
+        let requests = [records.request_row(write)?, read?];
+        Loss::new(records, requests, key, Lost::Element(value))?.follow(draft)
     };
     match *symptom {
         Symptom::MissingElement(missing) => vec![

@@ -5,6 +5,7 @@
 //! messages.
 
 use std::collections::BTreeSet;
+use std::iter;
 
 use super::{Attribution, Cause};
 use crate::edn::Value;
@@ -33,49 +34,74 @@ pub(super) fn causes<'a>(
     let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
     let starts = poll_starts(records, key, &views);
-    let early_poll = starts
-        .iter()
-        .rfind(|poll| proof.contains(&poll.operation) && poll.first_returned < poll.requested);
-    // Without a cause, the exchange shows how the send of a skipped message was handled.
-    let skipped_send = polls
-        .iter()
-        .filter(|poll| proof.contains(&poll.operation.index))
-        .find_map(|poll| {
-            let start = starts
-                .iter()
-                .find(|start| start.operation == poll.operation.index);
-            let (first, last) = poll.offset_range();
-            let range = start.map_or(first, |start| start.requested)..last;
-            sends.iter().find(|send| {
-                range.contains(&send.offset_range().0) && !poll.messages.contains(&send.messages[0])
-            })
-        });
     vec![
         detect_skipped_requested_offset(draft, key),
-        early_poll.map(|poll| poll.blame(draft, Cause::PollFromWrongOffset, "")),
+        detect_early_start(draft, &starts, proof),
         detect_out_of_order_poll(draft, &polls, proof),
-        skipped_send
-            .filter(|send| !proof.contains(&send.operation.index))
-            .map(|send| {
-                let mut draft = draft.clone();
-                draft.add_operation(send.operation, Tone::Established);
-                draft.subject.member = Some(send.messages[0].1.clone());
-                draft.without_cause()
-            }),
+        show_skipped_send(draft, &sends, &polls, &starts, proof),
     ]
+}
+
+/// Detects that a poll of the proof returned messages from before the offset that it requested.
+fn detect_early_start<'a>(
+    draft: &Draft<'a>,
+    starts: &[PollStart],
+    proof: &[usize],
+) -> Option<Attribution<'a>> {
+    let poll = starts
+        .iter()
+        .rfind(|poll| proof.contains(&poll.operation) && poll.first_returned < poll.requested)?;
+    Some(poll.blame(draft, Cause::PollFromWrongOffset, ""))
+}
+
+/// Adds the send of a message that a poll of the proof skipped, unless the proof already has that
+/// send. This names no cause, but the exchange then shows how the send was handled.
+fn show_skipped_send<'a>(
+    draft: &Draft<'a>,
+    sends: &[&LogView<'_>],
+    polls: &[&LogView<'_>],
+    starts: &[PollStart],
+    proof: &[usize],
+) -> Option<Attribution<'a>> {
+    let send = polls
+        .iter()
+        .filter(|poll| proof.contains(&poll.operation.index))
+        .find_map(|poll| first_skipped_send(poll, sends, starts))?;
+    if proof.contains(&send.operation.index) {
+        return None;
+    }
+    let mut draft = draft.clone();
+    draft.add_operation(send.operation, Tone::Established);
+    draft.subject.member = Some(send.first_message().clone());
+    Some(draft.without_cause())
+}
+
+/// Returns the first of `sends` whose message `poll` lacks, although the poll covered its offset.
+fn first_skipped_send<'v, 'h>(
+    poll: &LogView<'_>,
+    sends: &[&'v LogView<'h>],
+    starts: &[PollStart],
+) -> Option<&'v LogView<'h>> {
+    let first_expected = starts
+        .iter()
+        .find(|start| start.operation == poll.operation.index)
+        .map_or(poll.lowest_offset(), |start| start.requested);
+    let covered = first_expected..poll.highest_offset();
+    sends.iter().copied().find(|send| {
+        covered.contains(&send.lowest_offset()) && !poll.messages.contains(&send.messages[0])
+    })
 }
 
 /// Returns two offsets for each poll of `key`: the offset that it requested, and the first offset that it returned.
 fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec<PollStart> {
     let start_of = |poll: &LogView<'_>| {
-        let request = records
-            .table
-            .data(&records.table.rows[records.request_row(poll.operation)?]);
+        let row = records.request_row(poll.operation)?;
+        let request = records.table.data(&records.table.rows[row]);
         Some(PollStart {
             operation: poll.operation.index,
             key: key.clone(),
             requested: request.get("offsets")?.get(key.as_str()?)?.as_i64()?,
-            first_returned: poll.offset_range().0,
+            first_returned: poll.lowest_offset(),
         })
     };
     views
@@ -90,22 +116,10 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
 fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option<Attribution<'a>> {
     let records = draft.records;
     let other_keys = sent_keys(records).into_iter().filter(|other| *other != key);
-    // Consider a poll only if some message was sent at the offset that the poll requested.
-    let polls_requesting_existing_offsets = |key: &Value| {
-        let views = LogView::all_for_key(records, key);
-        let mut starts = poll_starts(records, key, &views);
-        starts.retain(|poll| {
-            views
-                .iter()
-                .any(|send| send.is_send && send.offset_range().0 == poll.requested)
-        });
-        starts
-    };
-    let polls: Vec<PollStart> = [key]
-        .into_iter()
+    let polls: Vec<PollStart> = iter::once(key)
         .chain(other_keys)
         .take(MAX_KEYS)
-        .flat_map(polls_requesting_existing_offsets)
+        .flat_map(|polled_key| polls_of_existing_offsets(records, polled_key))
         .collect();
     let requested_offsets: BTreeSet<(&Value, i64)> = polls
         .iter()
@@ -115,15 +129,25 @@ fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option
         && polls
             .iter()
             .all(|poll| poll.first_returned > poll.requested);
-    let poll = polls
-        .first()
-        .filter(|poll| always_skips && poll.key == *key)?;
+    let poll = polls.first()?;
+    if !always_skips || poll.key != *key {
+        return None;
+    }
     let remark = ", and no poll of that key returned the offset that it asked for";
     Some(poll.blame(draft, Cause::PollsSkipRequestedOffset, remark))
 }
 
-fn offsets<'a>(poll: &'a LogView<'_>) -> impl Iterator<Item = i64> + 'a {
-    poll.messages.iter().map(|(offset, _)| *offset)
+/// Returns the polls of `key` that requested an offset at which some message was sent.
+fn polls_of_existing_offsets(records: &Records<'_>, key: &Value) -> Vec<PollStart> {
+    let views = LogView::all_for_key(records, key);
+    let was_sent = |offset: i64| {
+        views
+            .iter()
+            .any(|view| view.is_send && view.lowest_offset() == offset)
+    };
+    let mut starts = poll_starts(records, key, &views);
+    starts.retain(|poll| was_sent(poll.requested));
+    starts
 }
 
 /// Finds a poll whose offsets are not in ascending order, and determines the order that the polls use instead.
@@ -134,12 +158,13 @@ fn detect_out_of_order_poll<'a>(
 ) -> Option<Attribution<'a>> {
     let poll = polls
         .iter()
-        .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
+        .find(|poll| proof.contains(&poll.operation.index) && !poll.offsets().is_sorted())?;
     let all_polls_satisfy =
         |has_order: fn(&LogView<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
-    let order = if all_polls_satisfy(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
+    let order = if all_polls_satisfy(|poll| poll.offsets().is_sorted_by(|a, b| a > b)) {
         "in descending order of their offsets"
-    } else if all_polls_satisfy(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
+    } else if all_polls_satisfy(|poll| poll.offsets().map(|offset| offset.to_string()).is_sorted())
+    {
         "with their offsets sorted as strings, so that 10 comes before 2"
     } else {
         "out of offset order"

@@ -44,27 +44,39 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option
         &execution,
     ));
     if write_execution.node != execution.node {
-        let mut faults = records.faults.iter();
-        let partition = faults.find(|fault| {
-            fault.separates(&write_execution.node, &execution.node)
-                && fault.from <= write_execution.arrived_at
-                && execution.replied_at <= fault.to
-        });
-        let mut draft = draft.clone();
-        let reply = render_local_reply(&mut draft, &execution);
-        let writer = &write_execution.node;
-        causes.push(partition.map(|partition| {
-            let mut draft = draft.clone();
-            draft.add_fault(partition, Some([writer, &execution.node]));
-            let clause = format!("{reply}, while a partition separated it from {writer}");
-            draft
-                .blame(Cause::IsolatedAnswer, clause)
-                .due_to_fault(partition)
-        }));
-        let clause = format!("{reply}, without asking another node");
-        causes.push(Some(draft.blame(Cause::LocalAnswer, clause)));
+        causes.extend(local_answer_causes(draft, &write_execution, &execution));
     }
     causes
+}
+
+/// Blames a node for answering from its own state, although another node had executed the write.
+/// The first attribution also blames a partition between the two nodes, if there was one.
+fn local_answer_causes<'a>(
+    draft: &Draft<'a>,
+    write_execution: &Execution,
+    execution: &Execution,
+) -> [Option<Attribution<'a>>; 2] {
+    let writer = &write_execution.node;
+    let partition = draft.records.faults.iter().find(|fault| {
+        fault.separates(writer, &execution.node)
+            && fault.from <= write_execution.arrived_at
+            && execution.replied_at <= fault.to
+    });
+    let mut draft = draft.clone();
+    let reply = render_local_reply(&mut draft, execution);
+    let isolated_answer = partition.map(|partition| {
+        let mut draft = draft.clone();
+        draft.add_fault(partition, Some([writer, &execution.node]));
+        let clause = format!("{reply}, while a partition separated it from {writer}");
+        draft
+            .blame(Cause::IsolatedAnswer, clause)
+            .due_to_fault(partition)
+    });
+    let clause = format!("{reply}, without asking another node");
+    [
+        isolated_answer,
+        Some(draft.blame(Cause::LocalAnswer, clause)),
+    ]
 }
 
 /// Runs the detectors for a Kafka message that a poll should have returned but did not. The polled node either never
@@ -130,14 +142,17 @@ pub(super) fn detect_kill<'a>(
     [first, second]: [&Operation; 2],
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let node = if records.table.rows.is_empty() {
-        records
-            .known_node(second)
-            .filter(|node| *node == records.node(first))?
+    let (node, first_node) = if records.table.rows.is_empty() {
+        (records.known_node(second)?, records.node(first))
     } else {
-        let node = local_execution(records, second)?.node;
-        (execution_on_last_node(records, first)?.node == node).then_some(node)?
+        (
+            local_execution(records, second)?.node,
+            execution_on_last_node(records, first)?.node,
+        )
     };
+    if node != first_node {
+        return None;
+    }
     blame_kill_between(draft, &node, [first, second])
 }
 
@@ -149,11 +164,8 @@ pub(super) fn blame_kill_between<'a>(
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
     let mut draft = draft.clone();
-    let kill = records.last_kill(
-        node,
-        records.invocation_and_completion(first).0.time,
-        records.ok_completion(second)?.time,
-    )?;
+    let (invocation, _) = records.invocation_and_completion(first);
+    let kill = records.last_kill(node, invocation.time, records.ok_completion(second)?.time)?;
     draft.add_fault(kill, Some([node; 2]));
     let clause = format!("{node} was killed in between");
     Some(draft.blame(Cause::Killed, clause).due_to_fault(kill))
@@ -252,27 +264,22 @@ pub(super) fn detect_crossed_updates<'a>(
     // A value's *spread* records when the value first reached each node.
     let spread_x = fields.spread(&entries[0])?;
     let spread_y = fields.spread(&entries[1])?;
-    let nodes = [
-        local_execution(records, reads[0])?.node,
-        local_execution(records, reads[1])?.node,
-    ];
+    let a = local_execution(records, reads[0])?.node;
+    let b = local_execution(records, reads[1])?.node;
     let receipts = |node: &str| {
         let node = records.endpoint_index(node)?;
-        Some([
-            (spread_x.received.get(&node)?, x),
-            (spread_y.received.get(&node)?, y),
-        ])
+        Some((spread_x.received.get(&node)?, spread_y.received.get(&node)?))
     };
-    let first_receipts = receipts(&nodes[0])?;
-    let second_receipts = receipts(&nodes[1])?;
-    let messages = first_receipts
-        .iter()
-        .chain(&second_receipts)
-        .filter_map(|(receipt, element)| Some((receipt.row?, *element)));
-    (first_receipts[0] < first_receipts[1] && second_receipts[1] < second_receipts[0]).then(|| {
-        let mut draft = draft.clone();
-        let [a, b] = &nodes;
-        for (row, element) in messages {
+    let (x_at_a, y_at_a) = receipts(&a)?;
+    let (x_at_b, y_at_b) = receipts(&b)?;
+    // If one message brought both elements, the order of their values breaks the tie.
+    let are_crossed = (x_at_a, x) < (y_at_a, y) && (y_at_b, y) < (x_at_b, x);
+    if !are_crossed {
+        return None;
+    }
+    let mut draft = draft.clone();
+    for (receipt, element) in [(x_at_a, x), (y_at_a, y), (x_at_b, x), (y_at_b, y)] {
+        if let Some(row) = receipt.row {
             add_update(
                 &mut draft,
                 &records.table.rows[row],
@@ -280,12 +287,12 @@ pub(super) fn detect_crossed_updates<'a>(
                 [key, element],
             );
         }
-        let clause = format!(
-            "{a} received element {x} first, {b} received element {y} first, \
-             and each kept its order"
-        );
-        draft.blame(Cause::CrossedUpdates, clause)
-    })
+    }
+    let clause = format!(
+        "{a} received element {x} first, {b} received element {y} first, \
+         and each kept its order"
+    );
+    Some(draft.blame(Cause::CrossedUpdates, clause))
 }
 
 fn add_update(draft: &mut Draft<'_>, message: &MessageRow, tone: Tone, [key, value]: [&Value; 2]) {

@@ -5,7 +5,7 @@ use crate::explanation::Tone;
 use crate::explanation::access::Access;
 use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::records::Records;
-use crate::explanation::story::{Story, add_refusal, blame_refusal};
+use crate::explanation::story::{Race, Story, add_refusal, blame_refusal};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role, scalars};
 
@@ -15,15 +15,19 @@ pub(super) fn detect_conflict<'a>(
     [a, b]: [&Operation; 2],
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let requests = [records.request_row(a)?, records.request_row(b)?];
+    let request_a = records.request_row(a)?;
+    let request_b = records.request_row(b)?;
     let updates = lost_updates(records, |story, overwrite| {
         let writes = [story.stored.request, overwrite.request];
-        let is_one_each =
-            |[a, b]: [Row; 2]| records.is_open(a, writes[0]) && records.is_open(b, writes[1]);
-        (is_one_each(requests) || is_one_each([requests[1], requests[0]]))
+        let were_open = |at_first_write: Row, at_overwrite: Row| {
+            records.is_open(at_first_write, story.stored.request)
+                && records.is_open(at_overwrite, overwrite.request)
+        };
+        let is_one_write_each = were_open(request_a, request_b) || were_open(request_b, request_a);
+        is_one_write_each
             && writes
                 .iter()
-                .all(|&write| records.is_sent_for(write, &requests))
+                .all(|&write| records.is_sent_for(write, &[request_a, request_b]))
     });
     updates
         .first()
@@ -39,7 +43,7 @@ pub(super) fn lost_updates<'a>(
 ) -> Vec<Story<'a>> {
     let mut ranked: Vec<_> = Story::of_overwrites(records)
         .filter_map(|(story, write)| {
-            let (read, twin) = story.race(records)?;
+            let Race { read, twin } = story.race(records)?;
             // In the clearest example, two nodes read the same value in quick succession and then wrote different values.
             let has_confusing_values =
                 read.value.is_null() || [&read.value, &story.stored.value].contains(&&write.value);
@@ -64,8 +68,7 @@ pub(super) fn detect_ignored_refusal<'a>(
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
     let table = records.table;
-    records.ok_completion(operation)?;
-    if operation.f == "read" {
+    if records.ok_completion(operation).is_none() || operation.f == "read" {
         return None;
     }
     let start = records.request_row(operation)?;
@@ -73,11 +76,15 @@ pub(super) fn detect_ignored_refusal<'a>(
     let mut attempt = None;
     for index in (start..request.answer?).filter(|&index| records.is_open(start, index)) {
         let row = &table.rows[index];
-        match role(table.ends(row)[1]) {
+        let [_, receiver] = table.ends(row);
+        match role(receiver) {
             EndpointRole::Service if ["cas", "write"].contains(&records.kind(row)) => {
-                attempt = Some(
-                    (records.is_refused(row) && row.answer < request.answer).then_some(index)?,
-                );
+                let is_refused_before_reply =
+                    records.is_refused(row) && row.answer < request.answer;
+                if !is_refused_before_reply {
+                    return None;
+                }
+                attempt = Some(index);
             }
             EndpointRole::Node if attempt.is_some() => return None,
             _ => {}
@@ -132,16 +139,20 @@ pub(super) fn stale_reads<'a>(
     );
     requests.push(request);
     let story = |accesses: &'a Vec<Access>| {
+        // Prefer the last access that is a write or that returned the operation's result.
         let last = (0..accesses.len())
             .filter(|&index| records.is_open(request, accesses[index].request))
             .max_by_key(|&index| !accesses[index].is_read || accesses[index].value == result)?;
         let stored = accesses[..last].iter().rfind(|access| !access.is_read)?;
         let read = &accesses[last];
-        (read.is_read && read.value != stored.value && records.is_sent_for(read.request, &requests))
-            .then(|| Story {
-                read: Some(read),
-                ..Story::new(accesses, stored)
-            })
+        let is_stale_read = read.is_read && read.value != stored.value;
+        if !is_stale_read || !records.is_sent_for(read.request, &requests) {
+            return None;
+        }
+        Some(Story {
+            read: Some(read),
+            ..Story::new(accesses, stored)
+        })
     };
     records.accesses().iter().filter_map(story).collect()
 }

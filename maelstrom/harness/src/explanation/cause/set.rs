@@ -1,6 +1,6 @@
 //! Finds out why a node lacks an element of a set. The analysis traces the messages that carried the element.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -23,28 +23,7 @@ use crate::values::{ValueFields, element};
 /// A result of `false` suggests that the nodes send some elements in a form that Eddy cannot parse, such as ranges. An
 /// element may then have reached a node even though no message appears to carry it.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
-    let mut seen_nodes = BTreeSet::new();
-    let reads = records
-        .history
-        .clients()
-        .rev()
-        .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let last_reads =
-        reads.filter_map(|read| Some((records.endpoint_index(&records.node(read))?, read)));
-    let read_elements: Vec<(usize, BTreeSet<String>)> = last_reads
-        .filter(|(node, _)| seen_nodes.insert(*node))
-        .map(|(node, read)| {
-            (
-                node,
-                read.value
-                    .as_seq()
-                    .unwrap_or_default()
-                    .iter()
-                    .filter_map(element)
-                    .collect(),
-            )
-        })
-        .collect();
+    let read_elements = last_read_by_node(records);
     fields.can_prove_absence()
         && fields.traced_values().all(|value| {
             fields.spread(value).is_none_or(|spread| {
@@ -53,6 +32,23 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
                     .all(|(node, set)| !set.contains(value) || spread.received.contains_key(node))
             })
         })
+}
+
+/// Returns the elements that each node returned in its last successful read, by endpoint index.
+fn last_read_by_node(records: &Records<'_>) -> BTreeMap<usize, BTreeSet<String>> {
+    let mut last_reads = BTreeMap::new();
+    for op in records.history.clients().rev() {
+        if op.kind == Kind::Ok
+            && op.f == "read"
+            && let Some(node) = records.endpoint_index(&records.node(op))
+        {
+            last_reads.entry(node).or_insert_with(|| {
+                let values = op.value.as_seq().unwrap_or_default();
+                values.iter().filter_map(element).collect()
+            });
+        }
+    }
+    last_reads
 }
 
 /// Traces the messages that carry the missing element, and returns the reason why the node lacks the element. Returns
@@ -167,9 +163,10 @@ impl<'a> Absence<'a, '_> {
             .find(|seen| seen.has_element && seen.read.time < read_at);
         // A kill explains the loss if it came after the node certainly had the element, and before the next read.
         let held_at = last_sighting.map_or(received_at, |seen| seen.read.time.max(received_at));
-        let next_read = reads
-            .iter()
-            .rfind(|next| records.invocation_and_completion(next.read).0.time > held_at);
+        let next_read = reads.iter().rfind(|next| {
+            let (invocation, _) = records.invocation_and_completion(next.read);
+            invocation.time > held_at
+        });
         let missed_at = next_read.map_or(read_at, |next| next.read.time);
         if let Some(kill) = records.last_kill(node, held_at, missed_at) {
             draft.add_fault(kill, Some([node; 2]));
@@ -245,10 +242,30 @@ impl<'a> Absence<'a, '_> {
     }
 
     /// Detects that a read shows the element on a neighbor. A node counts as a neighbor if the two exchanged messages, or
-    /// are adjacent in a topology that the program follows. The first kind is preferred.
+    /// are adjacent in a topology that the program follows.
     fn not_forwarded(&self, spread: &Spread<'_>) -> Option<Attribution<'a>> {
-        let records = self.draft.records;
         let Absence { node, value, .. } = self;
+        let Holder {
+            read: holder, path, ..
+        } = self.nearest_holder(spread)?;
+        let (mut draft, event) = self.with_path(&path);
+        let neighbor = &holder.node;
+        draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
+        let label = format!("does not send {value} to {node}");
+        draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, neighbor);
+        mark_membership(&mut draft, event, node, Tone::Missing, value);
+        draft.add_operation(holder.read, Tone::Established);
+        let since = draft.events[event].at;
+        draft.subject.link = Some(self.link(Some(neighbor), since..=self.missing.read.time));
+        let clause = format!("{neighbor} had it, and did not pass it on to {node}");
+        Some(draft.blame(Cause::NotForwarded, clause))
+    }
+
+    /// Returns the best neighbor whose read shows the element. Prefers one that exchanged messages
+    /// with the node, and then one that got the element by a short path.
+    fn nearest_holder(&self, spread: &Spread<'_>) -> Option<Holder<'_, 'a>> {
+        let records = self.draft.records;
+        let node = self.node.as_str();
         let rows = &records.table.rows;
         let topology = rows
             .iter()
@@ -265,35 +282,41 @@ impl<'a> Absence<'a, '_> {
             .map(|row| records.table.ends(row))
             .collect();
         let follows_topology = links.iter().all(|[from, to]| are_adjacent(from, to));
+
         let mut seen_nodes = BTreeSet::new();
-        let ((_, path), holder) = self
-            .reads
-            .iter()
-            .filter(|read| read.has_element && seen_nodes.insert(&read.node))
-            .filter_map(|holder| {
-                let peer = records.endpoint_index(&holder.node)?;
-                let ends = [node.as_str(), holder.node.as_str()];
-                let is_in_touch = links.contains(&ends) || links.contains(&[ends[1], ends[0]]);
-                let is_adjacent = follows_topology && are_adjacent(node, &holder.node);
-                if !is_in_touch && !is_adjacent {
-                    return None;
-                }
-                let path = spread.path_to(peer)?;
-                Some(((is_in_touch, path), holder))
-            })
-            .min_by_key(|((is_in_touch, path), _)| (!is_in_touch, path.len(), path.clone()))?;
-        let (mut draft, event) = self.with_path(&path);
-        let neighbor = &holder.node;
-        draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
-        let label = format!("does not send {value} to {node}");
-        draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, neighbor);
-        mark_membership(&mut draft, event, node, Tone::Missing, value);
-        draft.add_operation(holder.read, Tone::Established);
-        let since = draft.events[event].at;
-        draft.subject.link = Some(self.link(Some(neighbor), since..=self.missing.read.time));
-        let clause = format!("{neighbor} had it, and did not pass it on to {node}");
-        Some(draft.blame(Cause::NotForwarded, clause))
+        let mut holders = Vec::new();
+        for read in &self.reads {
+            if !read.has_element || !seen_nodes.insert(&read.node) {
+                continue;
+            }
+            let peer = read.node.as_str();
+            let is_in_touch = links.contains(&[node, peer]) || links.contains(&[peer, node]);
+            let is_adjacent = follows_topology && are_adjacent(node, peer);
+            if (is_in_touch || is_adjacent)
+                && let Some(endpoint) = records.endpoint_index(peer)
+                && let Some(path) = spread.path_to(endpoint)
+            {
+                holders.push(Holder {
+                    read,
+                    path,
+                    is_in_touch,
+                });
+            }
+        }
+        holders
+            .into_iter()
+            .min_by_key(|holder| (!holder.is_in_touch, holder.path.len(), holder.path.clone()))
     }
+}
+
+/// A neighbor that had the element.
+struct Holder<'r, 'a> {
+    /// Its latest read that returned the element.
+    read: &'r SetRead<'a>,
+    /// The messages that brought the element to it.
+    path: Vec<Row>,
+    /// Whether it exchanged messages with the node that lacks the element.
+    is_in_touch: bool,
 }
 
 /// The maximum number of messages to show for one path. If a path is longer, only its last messages are shown.

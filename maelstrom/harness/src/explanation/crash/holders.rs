@@ -1,4 +1,4 @@
-//! Finds the crash that hit the nodes which had a write, and tells its story.
+//! Finds the crash that hit the nodes which had a write, and describes it.
 
 use crate::explanation::Tone;
 use crate::explanation::attribution::{Attribution, Cause};
@@ -94,7 +94,8 @@ impl<'a> Aims<'a> {
 
         // Each holder, with the time at which it became one.
         let request = &table.rows[request_row];
-        let mut holders = vec![(table.ends(request)[1], request.sent_us)];
+        let [_, first_holder] = table.ends(request);
+        let mut holders = vec![(first_holder, request.sent_us)];
         for (at_us, message) in arrivals {
             let [sender, receiver] = table.ends(message);
             let is_from_holder = holders

@@ -46,11 +46,16 @@ pub(super) fn detect_between<'a>(
     blame_if_before(draft, &crash, read)
 }
 
+/// Blames `crash` if it came before the reply to `read`. A crash that spared a holder is blamed
+/// only if no later read returned the write.
 fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Option<Attribution<'a>> {
     let records = draft.records;
     let read = &records.table.rows[read];
     let is_before_crash = to_history_time(records.answer(read)?.sent_us) < crash.fault.from;
-    if is_before_crash || (!crash.is_fatal() && crash.has_survived(records)) {
+    if is_before_crash {
+        return None;
+    }
+    if !crash.is_fatal() && crash.has_survived(records) {
         return None;
     }
     let mut draft = if draft.has_room_for(Crash::EVENTS_MAX + 1) && draft.picture.is_none() {

@@ -30,21 +30,25 @@ impl<'a> Fields<'a> {
             _ => serde_json::Map::new(),
         };
         body.remove("type");
-        let ids =
-            ["in_reply_to", "msg_id"].map(|name| Some(format!(" {name}={}", body.remove(name)?)));
-        // A client waits for one reply at a time.
-        let is_to_client = role(table.ends(message)[1]) == EndpointRole::Client;
-        let id = ids.into_iter().flatten().next();
+        let in_reply_to = body.remove("in_reply_to");
+        let msg_id = body.remove("msg_id");
+        let [_, receiver] = table.ends(message);
+        let id = if role(receiver) == EndpointRole::Client {
+            // A client waits for one reply at a time, so the ID adds nothing.
+            String::new()
+        } else if let Some(id) = in_reply_to {
+            format!(" in_reply_to={id}")
+        } else if let Some(id) = msg_id {
+            format!(" msg_id={id}")
+        } else {
+            String::new()
+        };
         let mut fields: Vec<(String, Json)> = body.into_iter().collect();
         fields.sort_by_key(|(name, _)| name != "key");
         Fields {
             subject,
             fields,
-            id: if is_to_client {
-                String::new()
-            } else {
-                id.unwrap_or_default()
-            },
+            id,
             // The table has only the start of a large body.
             is_partial: table.is_body_truncated(message),
         }
@@ -93,7 +97,8 @@ impl<'a> Fields<'a> {
     }
 
     fn is_about_subject(&self, (name, value): &(String, Json)) -> bool {
-        self.subject.is_in(value) || name == "key" && self.subject.key.is_some()
+        let is_key_field = name == "key" && self.subject.key.is_some();
+        self.subject.is_in(value) || is_key_field
     }
 
     /// Returns the index of the longest field that is not about the subject. The last remaining

@@ -23,6 +23,27 @@ const PARTS_MAX: usize = 4;
 /// Below this length, even a transaction keeps only the steps about the subject.
 const STEPS_LEN_MIN: usize = 20;
 
+/// An element of a list, or an entry of a map.
+#[derive(Clone, Copy)]
+struct Item<'a> {
+    /// The entry's name, or `None` in a list.
+    name: Option<&'a str>,
+    value: &'a Json,
+}
+
+/// How an item concerns the subject. The key ranks above the member.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Relevance {
+    has_key: bool,
+    has_member: bool,
+}
+
+impl Relevance {
+    fn is_any(self) -> bool {
+        self.has_key || self.has_member
+    }
+}
+
 impl Subject {
     /// Returns a message's body with its type first, and without its IDs.
     pub fn quote_message(&self, table: &MessageTable, row: &MessageRow) -> String {
@@ -44,6 +65,7 @@ impl Subject {
         };
         let mut fields = Vec::from_iter(fields);
         fields.retain(|(name, _)| !omitted.contains(&&**name));
+        // `type` comes first, and `msg_id` last.
         fields.sort_by_key(|(name, _)| (name != "type", name == "msg_id"));
         let fields = fields
             .iter()
@@ -59,13 +81,14 @@ impl Subject {
     /// Like `quote`, but abridges the lists and maps that are longer than `len_max` bytes.
     fn quote_within(&self, value: &Json, len_max: usize) -> String {
         let text = value.to_string();
+        if text.len() <= len_max {
+            return text;
+        }
+        let is_transaction = value[0][0].is_string();
+        let keeps_all_steps = is_step(value) || (is_transaction && len_max >= STEPS_LEN_MIN);
         match value {
-            _ if text.len() <= len_max => text,
             // Any step of a transaction may be the one in question.
-            Json::Array(steps)
-                if steps.len() <= PARTS_MAX
-                    && (value[0][0].is_string() && len_max >= STEPS_LEN_MIN || is_step(value)) =>
-            {
+            Json::Array(steps) if steps.len() <= PARTS_MAX && keeps_all_steps => {
                 let steps: Vec<String> = steps
                     .iter()
                     .map(|step| self.quote_within(step, len_max))
@@ -73,7 +96,7 @@ impl Subject {
                 format!("[{}]", steps.join(","))
             }
             Json::Array(items) => {
-                let items = items.iter().map(|item| (None, item));
+                let items = items.iter().map(|value| Item { name: None, value });
                 format!("[{}]", self.quote_items(&Vec::from_iter(items), len_max))
             }
             // So may any field of a small record, such as a write with its key, value and timestamp.
@@ -87,7 +110,10 @@ impl Subject {
                 format!("{{{}}}", Vec::from_iter(fields).join(","))
             }
             Json::Object(fields) => {
-                let items = fields.iter().map(|(name, item)| (Some(&**name), item));
+                let items = fields.iter().map(|(name, value)| Item {
+                    name: Some(name),
+                    value,
+                });
                 format!("{{{}}}", self.quote_items(&Vec::from_iter(items), len_max))
             }
             // A string may be the text of an error, so it gets more room.
@@ -95,79 +121,70 @@ impl Subject {
         }
     }
 
-    /// Quotes the most relevant items and their neighbors. If no item is relevant, quotes those around the place where
-    /// the key would be in a map or the member in a list, or else the end.
-    fn quote_items(&self, items: &[(Option<&str>, &Json)], len_max: usize) -> String {
-        let relevance =
-            Vec::from_iter(items.iter().map(|&(name, item)| self.relevance(name, item)));
-        let mut order = Vec::from_iter(0..items.len());
-        let key = self.key_text();
-        let gap = items.partition_point(|(name, _)| key.is_none() || *name < key.as_deref());
+    /// Quotes the most relevant items and their neighbors, with `…` in place of the others.
+    fn quote_items(&self, items: &[Item<'_>], len_max: usize) -> String {
+        let relevance: Vec<Relevance> = items.iter().map(|&item| self.relevance(item)).collect();
         let center = (0..items.len())
-            .filter(|&index| relevance[index] != [false; 2])
+            .filter(|&index| relevance[index].is_any())
             .max_by_key(|&index| relevance[index])
-            .or_else(|| {
-                let member = self.member.as_ref()?.as_int()?;
-                let distance =
-                    |index: usize| Some((items[index].1.as_i64()?.abs_diff(member), index));
-                let list = (0..items.len()).filter(|&index| items[index].0.is_none());
-                Some(list.filter_map(distance).min()?.1)
-            })
-            .unwrap_or(gap);
+            .unwrap_or_else(|| self.expected_position(items));
+        let mut order = Vec::from_iter(0..items.len());
         order.sort_by_key(|&index| (Reverse(relevance[index]), center.abs_diff(index)));
+
         let mut shown = BTreeMap::new();
         let mut len = 0;
         for index in order {
-            let text = match items[index] {
-                (Some(name), item) => format!("{name:?}:{}", self.quote_within(item, len_max)),
-                (None, item) => self.quote_within(item, len_max),
+            let Item { name, value } = items[index];
+            let quote = self.quote_within(value, len_max);
+            let text = match name {
+                Some(name) => format!("{name:?}:{quote}"),
+                None => quote,
             };
             len += text.len() + 1;
             // A transaction may have several steps or writes on the keys in question.
-            let is_needed =
-                relevance[index][0] && (is_step(items[index].1) || is_pair(items[index].1));
+            let is_needed = relevance[index].has_key && (is_step(value) || is_pair(value));
             if len > len_max && !shown.is_empty() && !is_needed {
                 break;
             }
             shown.insert(index, text);
         }
-        let mut texts = Vec::from_iter(
-            (0..items.len()).map(|index| shown.get(&index).map_or("…", String::as_str)),
-        );
-        texts.dedup_by(|a, b| [*a, *b] == ["…"; 2]);
+        let mut texts: Vec<&str> = (0..items.len())
+            .map(|index| shown.get(&index).map_or("…", String::as_str))
+            .collect();
+        texts.dedup_by(|a, b| *a == "…" && *b == "…");
         texts.join(",")
+    }
+
+    /// Returns where the subject's member would be in a list or its key in a map, or else the end.
+    fn expected_position(&self, items: &[Item<'_>]) -> usize {
+        if let Some(member) = self.member.as_ref().and_then(Value::as_int)
+            && let Some(index) = nearest_number(items, member)
+        {
+            return index;
+        }
+        match self.key_text() {
+            Some(key) => items.partition_point(|item| item.name.is_none_or(|name| name < &*key)),
+            None => items.len(),
+        }
     }
 
     /// Returns whether a value has one of the subject's keys, or its member.
     fn is_in(&self, value: &Json) -> bool {
-        self.relevance(None, value) != [false; 2]
+        self.relevance(Item { name: None, value }).is_any()
     }
 
-    /// Returns whether an item concerns the subject's key, and whether it holds the subject's member.
-    fn relevance(&self, name: Option<&str>, item: &Json) -> [bool; 2] {
-        let has_key = self.keys().iter().any(|key| {
-            let json = key.to_plain_json();
-            let key = key_text(&json);
-            let is_its_step = item[0].is_string() && key_text(&item[1]) == key;
-            let has_its_pair = is_pair(item) && item[0] == json
-                || pairs(item).iter().any(|[first, _]| **first == json);
-            has_its_pair
-                || name == Some(&key)
-                || *item == *key
-                || is_its_step
-                || !entries(item, &key).is_empty()
-        });
+    fn relevance(&self, item: Item<'_>) -> Relevance {
         // Another key's entry may hold an equal value.
-        let is_entry = self.key.is_some() && name.is_some_and(|name| name.parse::<i64>().is_ok());
-        let member = if is_entry {
-            None
-        } else {
-            self.member.as_ref().map(Value::to_plain_json)
+        let is_entry =
+            self.key.is_some() && item.name.is_some_and(|name| name.parse::<i64>().is_ok());
+        let holds = |member: &Value| {
+            let member = member.to_plain_json();
+            scalars(item.value).any(|scalar| *scalar == member)
         };
-        [
-            has_key,
-            scalars(item).any(|scalar| Some(scalar) == member.as_ref()),
-        ]
+        Relevance {
+            has_key: self.keys().iter().any(|key| concerns_key(item, key)),
+            has_member: !is_entry && self.member.as_ref().is_some_and(holds),
+        }
     }
 
     /// Quotes both ends of a string. If the string is a map in JSON, the second part begins at the subject's key.
@@ -195,6 +212,31 @@ impl Subject {
     fn key_text(&self) -> Option<String> {
         Some(key_text(&self.key.as_ref()?.to_plain_json()))
     }
+}
+
+/// Returns whether an item names `key`, or holds a step, a pair or an entry for it.
+fn concerns_key(Item { name, value }: Item<'_>, key: &Value) -> bool {
+    let json = key.to_plain_json();
+    let text = key_text(&json);
+    let is_its_name = name == Some(&text) || *value == *text;
+    let is_its_step = value[0].is_string() && key_text(&value[1]) == text;
+    let is_its_pair = is_pair(value) && value[0] == json;
+    is_its_name
+        || is_its_step
+        || is_its_pair
+        || pairs(value).iter().any(|[first, _]| **first == json)
+        || !entries(value, &text).is_empty()
+}
+
+/// Returns the index of the first number in a list that is nearest to `target`.
+fn nearest_number(items: &[Item<'_>], target: i64) -> Option<usize> {
+    items
+        .iter()
+        .enumerate()
+        .filter(|(_, item)| item.name.is_none())
+        .filter_map(|(index, item)| Some((index, item.value.as_i64()?)))
+        .min_by_key(|(_, number)| number.abs_diff(target))
+        .map(|(index, _)| index)
 }
 
 /// Returns whether a value looks like a step of a transaction, such as `["r", 7, [1, 2]]`.

@@ -1,4 +1,5 @@
-//! Finds a message that was lost or never answered, and after which its sender sent the receiver no request.
+//! Finds an *abandoned* message: it was lost or never answered, and its sender sent the receiver no
+//! further request.
 
 use std::collections::BTreeMap;
 
@@ -6,25 +7,19 @@ use super::{Attribution, Cause, Draft, Wait};
 use crate::explanation::Tone;
 use crate::trace::MessageRow;
 
-/// Detects such a message on a link that would have brought values to a stalled node.
+/// Detects an abandoned message on a link that would have brought values to a stalled node.
 pub(super) fn detect_silent_link<'a>(
     wait: &Wait<'_>,
     draft: &Draft<'a>,
 ) -> Option<Attribution<'a>> {
     let last_on_link =
         BTreeMap::from_iter(wait.server_requests().map(|row| ([row.src, row.dest], row)));
-    let is_pull = |row: &MessageRow| {
-        wait.server_requests()
-            .filter(|other| other.kind == row.kind && !wait.records.is_refused(other))
-            .filter_map(|other| wait.records.answer(other))
-            .any(|reply| !wait.table.data(reply).is_empty())
+    let could_bring_values = |row: &MessageRow| {
+        wait.stalled.contains(&row.dest) || (wait.stalled.contains(&row.src) && is_pull(wait, row))
     };
     let message = last_on_link
         .into_values()
-        .filter(|row| is_abandoned(wait, row))
-        .filter(|row| {
-            wait.stalled.contains(&row.dest) || wait.stalled.contains(&row.src) && is_pull(row)
-        })
+        .filter(|row| is_abandoned(wait, row) && could_bring_values(row))
         .max_by_key(|row| row.id)?;
     let [sender, receiver] = wait.table.ends(message);
     let kind = wait.records.kind(message);
@@ -48,6 +43,15 @@ pub(super) fn detect_blocked_sender<'a>(
     Some(with_events(wait, draft, message).blame(Cause::UnansweredRequest, clause))
 }
 
+/// Returns whether requests of this type fetch data, judging by their successful replies.
+fn is_pull(wait: &Wait<'_>, request: &MessageRow) -> bool {
+    wait.server_requests()
+        .filter(|other| other.kind == request.kind && !wait.records.is_refused(other))
+        .filter_map(|other| wait.records.answer(other))
+        .any(|reply| !wait.table.data(reply).is_empty())
+}
+
+/// Returns whether a request from before the middle of the wait was lost or never answered.
 fn is_abandoned(wait: &Wait<'_>, row: &MessageRow) -> bool {
     let is_unanswered = wait.answerable.contains(&row.kind)
         && row.received_us.is_some()
@@ -58,12 +62,14 @@ fn is_abandoned(wait: &Wait<'_>, row: &MessageRow) -> bool {
 
 /// Returns the request or its reply, whichever the network dropped.
 fn dropped_part<'a>(wait: &Wait<'a>, row: &'a MessageRow) -> Option<&'a MessageRow> {
-    [Some(row), wait.records.answer(row)]
-        .into_iter()
-        .flatten()
-        .find(|row| row.received_us.is_none() && row.fate.is_some())
+    let is_dropped = |row: &MessageRow| row.received_us.is_none() && row.fate.is_some();
+    if is_dropped(row) {
+        return Some(row);
+    }
+    wait.records.answer(row).filter(|reply| is_dropped(reply))
 }
 
+/// Returns a copy of `draft` with the abandoned message, and the fault that dropped it, if any.
 fn with_events<'a>(wait: &Wait<'_>, draft: &Draft<'a>, message: &MessageRow) -> Draft<'a> {
     let mut draft = draft.clone();
     let [sender, receiver] = wait.table.ends(message);

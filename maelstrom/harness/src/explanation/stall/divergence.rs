@@ -26,7 +26,8 @@ struct Key {
 
 impl Key {
     fn write_of(&self, value: &Value) -> Option<Row> {
-        Some(self.writes.iter().rfind(|(written, _)| written == value)?.1)
+        let (_, write) = self.writes.iter().rfind(|(written, _)| written == value)?;
+        Some(*write)
     }
 }
 
@@ -43,17 +44,18 @@ pub(super) fn detect<'a>(
     let Gap {
         name,
         value,
-        requests,
+        write,
+        read,
     } = claimed_gap(wait, model, &keys, claim).or_else(|| match model {
         DataModel::TxnRegisters => disagreement(&keys),
         _ => None,
     })?;
     let key = &keys[name];
-    let node = rows[requests[1]].dest;
+    let node = rows[read].dest;
     let mut draft = draft.clone();
     draft.subject.key = (name != Effect::NO_KEY).then(|| name.clone());
     draft.subject.member = Some(value.clone());
-    if let Some(attribution) = crash::detect_between(&draft, requests) {
+    if let Some(attribution) = crash::detect_between(&draft, [write, read]) {
         return Some(attribution);
     }
     let follow = || {
@@ -61,7 +63,7 @@ pub(super) fn detect<'a>(
         holder
             .and_then(|(&holder, _)| compare_arrivals(&draft, name, key, [node, holder]))
             .or_else(|| {
-                Loss::new(records, requests, Some(name), Lost::Element(value))?.follow(&draft)
+                Loss::new(records, [write, read], Some(name), Lost::Element(value))?.follow(&draft)
             })
     };
     let followed = if model.is_transactional() {
@@ -70,11 +72,11 @@ pub(super) fn detect<'a>(
         None
     };
     let attribution = followed.unwrap_or_else(|| {
-        draft.add_client_request(&rows[requests[0]], Tone::Established);
-        draft.add_client_request(&rows[requests[1]], Tone::Wrong);
+        draft.add_client_request(&rows[write], Tone::Established);
+        draft.add_client_request(&rows[read], Tone::Wrong);
         draft.without_cause()
     });
-    let is_remote = rows[requests[0]].dest != node;
+    let is_remote = rows[write].dest != node;
     if is_remote && let Some(silence) = attribution.draft.blame_absent_messages() {
         return Some(silence);
     }
@@ -85,9 +87,11 @@ pub(super) fn detect<'a>(
 struct Gap<'a> {
     name: &'a Value,
     value: &'a Value,
-    requests: [Row; 2],
+    write: Row,
+    read: Row,
 }
 
+/// Finds the gap that `claim` describes, by wording each candidate as the recovery check does.
 fn claimed_gap<'a>(
     wait: &Wait<'_>,
     model: DataModel,
@@ -107,7 +111,8 @@ fn claimed_gap<'a>(
                     return Some(Gap {
                         name,
                         value,
-                        requests: [*write, read],
+                        write: *write,
+                        read,
                     });
                 }
             }
@@ -116,18 +121,23 @@ fn claimed_gap<'a>(
     None
 }
 
-/// Like the recovery check, finds the lowest key on which the first node differs from another, and the first such node.
+/// Finds the lowest key on which the first node differs from another node, and the first such node.
+/// The recovery check makes the same choice.
 fn disagreement(keys: &BTreeMap<Value, Key>) -> Option<Gap<'_>> {
-    let (name, key, read, value) = keys.iter().find_map(|(name, key)| {
-        let (first, read) = key.reads.values().next()?;
-        let (other, _) = key.reads.values().find(|(held, _)| held != first)?;
-        Some((name, key, *read, other))
-    })?;
-    Some(Gap {
-        name,
-        value,
-        requests: [key.write_of(value)?, read],
-    })
+    for (name, key) in keys {
+        let Some((first_value, read)) = key.reads.values().next() else {
+            continue;
+        };
+        if let Some((value, _)) = key.reads.values().find(|(held, _)| held != first_value) {
+            return Some(Gap {
+                name,
+                value,
+                write: key.write_of(value)?,
+                read: *read,
+            });
+        }
+    }
+    None
 }
 
 /// Detects that one of two nodes never got the other's value, or that they got the two values in opposite orders.
@@ -151,22 +161,17 @@ fn compare_arrivals<'a>(
         };
         draft.add_client_request(&table.rows[write], Tone::Plain);
         for node in nodes {
-            let row = match spread.received.get(&node) {
-                Some(receipt) => receipt.row,
-                None => {
-                    let last_attempt = spread.undelivered_to(node).pop();
-                    if last_attempt.is_some() {
-                        let receiver = &table.endpoints[node];
-                        let reason = spread.describe_failed_attempts(node);
-                        dropped = Some(format!(
-                            "{receiver} never got value {value} for key {name}, because {reason}"
-                        ));
-                    }
-                    last_attempt
+            if let Some(receipt) = spread.received.get(&node) {
+                if let Some(row) = receipt.row {
+                    draft.add_quoted_message(&table.rows[row], Tone::Wrong);
                 }
-            };
-            if let Some(row) = row {
-                draft.add_quoted_message(&table.rows[row], Tone::Wrong);
+            } else if let Some(last_attempt) = spread.undelivered_to(node).pop() {
+                let receiver = &table.endpoints[node];
+                let reason = spread.describe_failed_attempts(node);
+                dropped = Some(format!(
+                    "{receiver} never got value {value} for key {name}, because {reason}"
+                ));
+                draft.add_quoted_message(&table.rows[last_attempt], Tone::Wrong);
             }
         }
     }
@@ -179,6 +184,7 @@ fn compare_arrivals<'a>(
         let row = receipt.row.or_else(|| key.write_of(values[write]))?;
         Some(table.rows[row].received_order)
     };
+    // Each node holds `values[own]`. Did that value arrive after the other one?
     let kept_last = |own: usize| Some(arrival(own, nodes[own])? > arrival(1 - own, nodes[own])?);
     let which = match [kept_last(0)?, kept_last(1)?] {
         [true, true] => "last",
@@ -192,7 +198,8 @@ fn compare_arrivals<'a>(
     Some(draft.blame(Cause::CrossedUpdates, clause))
 }
 
-/// Decodes the clients' requests. The history lacks those of the recovery check.
+/// Decodes the clients' requests from the messages, because the history lacks the *probes*, which
+/// are the requests of the recovery check.
 fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
     let records = wait.records;
     let table = wait.table;
@@ -204,7 +211,6 @@ fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
         else {
             continue;
         };
-        let node = table.ends(row)[1];
         let bodies = [row, reply].map(|row| table.body(row));
         let [request, result] = bodies.map(|body| body.parse::<Json>().unwrap_or_default());
         let is_refused = records.is_refused(row);
@@ -222,22 +228,18 @@ fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
                 key.reads.insert(row.dest, (Value::Nil, index));
             }
         }
+        let [_, node] = table.ends(row);
         let invocation = || {
-            Some(
-                records
-                    .workload
-                    .operation(node, &request)?
-                    .to_entry(Process::Nemesis, Kind::Invoke),
-            )
+            let operation = records.workload.operation(node, &request)?;
+            Some(operation.to_entry(Process::Nemesis, Kind::Invoke))
         };
-        let operation = records
+        let completion = records
             .workload
-            .completion(records.results.settings(), node, bodies)
-            .or_else(invocation);
-        for effect in operation
-            .iter()
-            .flat_map(|operation| records.workload.effects(operation))
-        {
+            .completion(records.results.settings(), node, bodies);
+        let Some(operation) = completion.or_else(invocation) else {
+            continue;
+        };
+        for effect in records.workload.effects(&operation) {
             let [name, value] = [effect.key, effect.value].map(|part| normalize(part).into_owned());
             let key = keys.entry(name).or_default();
             if effect.is_write() && !is_refused {

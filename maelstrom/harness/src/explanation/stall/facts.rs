@@ -3,13 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Wait, repetition};
+use serde_json::Value as Json;
+
+use super::Wait;
+use super::repetition::{self, Call};
 use crate::check::Results;
 use crate::explanation::WholeRun;
 use crate::explanation::records::{Records, to_history_time};
 use crate::net::is_reply;
 use crate::text::{counted, list_nodes};
-use crate::trace::{EndpointRole, MessageRow, Stall, role};
+use crate::trace::{MessageRow, Stall};
 use crate::workload::Decoder;
 
 /// The maximum number of lines for each kind of fact.
@@ -78,85 +81,106 @@ fn unanswered(wait: &Wait<'_>) -> Vec<String> {
             by_kind.entry(row.kind).or_default().push(row);
         }
     }
-    let describe = |rows: Vec<&MessageRow>| {
-        let unexcused = rows.iter().filter(|row| !records.is_near_fault(row));
-        let nodes = BTreeSet::from_iter(unexcused.map(|row| row.dest));
-        let rows = Vec::from_iter(rows.into_iter().filter(|row| nodes.contains(&row.dest)));
-        let first = rows.first()?;
-        let [sender, receiver] = table.ends(first);
-        Some(format!(
-            "{} never answered {} from other nodes. {receiver} received the first from {sender} at {:.3} s: {}",
-            list_nodes(nodes.iter().map(|&node| &table.endpoints[node])),
-            counted(rows.len(), &format!("{} request", records.kind(first))),
-            to_history_time(first.received_us?).as_secs_f64(),
-            records.quote(first)
-        ))
-    };
-    by_kind.into_values().filter_map(describe).collect()
+    by_kind
+        .into_values()
+        .filter_map(|rows| describe_unanswered(records, rows))
+        .collect()
 }
 
-/// Describes the requests of one type that a service refused to the last, for all keys or else for one. Refusals are
-/// normal, unless the service accepted no such request at all, the node kept retrying, or its clients were not served.
+/// Describes unanswered requests of one type. Omits a receiver if all its requests arrived near a
+/// fault.
+fn describe_unanswered(records: &Records<'_>, mut rows: Vec<&MessageRow>) -> Option<String> {
+    let table = records.table;
+    let nodes: BTreeSet<usize> = rows
+        .iter()
+        .filter(|row| !records.is_near_fault(row))
+        .map(|row| row.dest)
+        .collect();
+    rows.retain(|row| nodes.contains(&row.dest));
+    let first = rows.first()?;
+    let [sender, receiver] = table.ends(first);
+    Some(format!(
+        "{} never answered {} from other nodes. {receiver} received the first from {sender} at {:.3} s: {}",
+        list_nodes(nodes.iter().map(|&node| &table.endpoints[node])),
+        counted(rows.len(), &format!("{} request", records.kind(first))),
+        to_history_time(first.received_us?).as_secs_f64(),
+        records.quote(first)
+    ))
+}
+
+/// Describes the requests of one type that a service kept refusing until the end, for all keys or
+/// else for one key.
+///
+/// Refusals are normal, unless the service accepted no such request at all, the node kept retrying,
+/// or its clients were not served.
 fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
     let records = wait.records;
     let table = wait.table;
-    let ignored = wait
+    let hanging_nodes: BTreeSet<usize> = wait
         .client_requests()
-        .filter(|row| row.answer.is_none() && records.is_overdue(row));
-    let hanging_nodes = BTreeSet::from_iter(ignored.map(|row| row.dest));
+        .filter(|row| row.answer.is_none() && records.is_overdue(row))
+        .map(|row| row.dest)
+        .collect();
     let accepted: BTreeSet<_> = wait
         .server_requests()
         .filter(|row| row.answer.is_some() && !records.is_refused(row))
         .map(|row| [row.dest, row.kind])
         .collect();
-    let is_unusual = |series: &Vec<[&MessageRow; 2]>| {
-        let [first, _] = series[0];
-        let [last, _] = series[series.len() - 1];
-        let is_in_stall = stall.is_some_and(|stall| last.sent_us >= stall.since_us as i64);
+    let is_unusual = |series: &Vec<Call<'_>>| {
+        let first = series[0].request;
+        let last = series[series.len() - 1].request;
+        if series.len() < REFUSALS_MIN || !records.is_refused(first) {
+            return false;
+        }
+        if !accepted.contains(&[first.dest, first.kind]) {
+            return true;
+        }
         // A service answers the read of a missing key with an error.
-        let is_stuck = || {
-            records.kind(first) != "read"
-                && records.is_overdue(first)
-                && (is_in_stall
-                    || hanging_nodes.contains(&first.src)
-                    || repetition::are_retries(wait, series))
-        };
-        series.len() >= REFUSALS_MIN
-            && records.is_refused(first)
-            && (!accepted.contains(&[first.dest, first.kind]) || is_stuck())
+        if records.kind(first) == "read" || !records.is_overdue(first) {
+            return false;
+        }
+        let is_in_stall = stall.is_some_and(|stall| last.sent_us >= stall.since_us as i64);
+        is_in_stall || hanging_nodes.contains(&first.src) || repetition::are_retries(wait, series)
     };
-    let key = |row: &MessageRow| {
-        let is_to_service = role(table.ends(row)[1]) == EndpointRole::Service;
-        is_to_service.then(|| table.data(row).remove("key").unwrap_or_default())
+    let service_key = |row: &MessageRow| {
+        records
+            .is_to_service(row)
+            .then(|| table.data(row).remove("key").unwrap_or_default())
     };
+
     let mut lines = BTreeMap::new();
     for is_per_key in [false, true] {
-        let subject = |row: &MessageRow| key(row).map(|key| is_per_key.then_some(key).into());
+        let subject = |row: &MessageRow| {
+            service_key(row).map(|key| if is_per_key { key } else { Json::Null })
+        };
         for series in repetition::last_series(wait, subject).filter(is_unusual) {
-            let [first, _] = series[0];
-            let [last, reply] = series[series.len() - 1];
-            let [node, service] = table.ends(last);
-            let kind = records.kind(last);
-            let scope = if is_per_key {
-                key(last).map(|key| format!(" for key {key}"))
-            } else {
-                None
-            };
-            let line = format!(
-                "{service} answered {node}'s last {} {kind} requests{} with {}, from {:.3} s on. The last was {}",
-                series.len(),
-                scope.unwrap_or_default(),
-                repetition::outcome(wait, reply),
-                to_history_time(first.sent_us).as_secs_f64(),
-                records.quote(last)
-            );
+            let last = series[series.len() - 1].request;
+            let key = if is_per_key { service_key(last) } else { None };
             // Writes come first, because reads fail if nothing was written.
+            let is_read = records.kind(last) == "read";
             lines
-                .entry((kind == "read", [last.src, last.dest, last.kind]))
-                .or_insert(line);
+                .entry((is_read, [last.src, last.dest, last.kind]))
+                .or_insert(describe_refusals(wait, &series, key));
         }
     }
     lines.into_values().collect()
+}
+
+/// Describes a series of refused requests, which all have `key` if that is given.
+fn describe_refusals(wait: &Wait<'_>, series: &[Call<'_>], key: Option<Json>) -> String {
+    let records = wait.records;
+    let first = series[0];
+    let last = series[series.len() - 1];
+    let [node, service] = wait.table.ends(last.request);
+    let kind = records.kind(last.request);
+    let scope = key.map_or_else(String::new, |key| format!(" for key {key}"));
+    format!(
+        "{service} answered {node}'s last {} {kind} requests{scope} with {}, from {:.3} s on. The last was {}",
+        series.len(),
+        repetition::outcome(wait, last.reply),
+        to_history_time(first.request.sent_us).as_secs_f64(),
+        records.quote(last.request)
+    )
 }
 
 /// Describes the nodes that received a client's write after their last message to another node or a service.
@@ -172,7 +196,8 @@ fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
     let mut nodes_by_time: BTreeMap<Option<i64>, BTreeSet<usize>> = BTreeMap::new();
     for row in wait.client_requests().filter(|row| records.is_overdue(row)) {
         let last_us = last_sent.get(&row.dest).copied();
-        if last_us < row.received_us
+        let is_after_last_message = last_us < row.received_us;
+        if is_after_last_message
             && !serving.contains(&row.dest)
             && records.results.settings().nodes.len() > 1
             && let Some(operation) = row.operation.and_then(|index| records.history.get(index))

@@ -18,7 +18,7 @@ use super::onset::{DELAY_MAX, Service};
 use super::records::{Records, to_history_time};
 use super::{Event, Evidence, Tone, commit};
 use crate::history::Kind;
-use crate::trace::{Stall, Symptom};
+use crate::trace::{MessageRow, Stall, Symptom};
 use crate::warning::Warning;
 use silence::Unanswered;
 pub(super) use timeouts::explain_timeouts;
@@ -68,6 +68,7 @@ fn explain_failed_requests<'a>(
         .map(|row| (row, records.service(row)))
         .filter(|(_, service)| *service != Service::Served)
         .min_by_key(|(row, service)| {
+            // Prefer the type of request that the claim names, and then a real failure.
             let is_named = stall.claim.contains(records.kind(row));
             (!is_named, *service == Service::Declined)
         });
@@ -88,15 +89,7 @@ fn explain_missing_values<'a>(
     let attribution = commit::follow_unreplicated(&draft, stall, warnings)
         .or_else(|| divergence::detect(wait, &draft, &stall.claim))
         .unwrap_or_else(|| {
-            // With keys, the last read may be about another one than the claim.
-            let has_keys = records
-                .workload
-                .data_model()
-                .is_none_or(|model| model.has_keys());
-            let last_read = wait.client_requests().rfind(|row| {
-                wait.stalled.contains(&row.dest) && row.answer.is_some() && !records.is_refused(row)
-            });
-            if !has_keys && let Some(read) = last_read {
+            if let Some(read) = last_keyless_read(wait) {
                 draft.add_client_request(read, Tone::Wrong);
             }
             draft.without_cause()
@@ -111,52 +104,81 @@ fn explain_missing_values<'a>(
     .unwrap_or(attribution)
 }
 
+/// Returns the last request that a stalled node served. Returns `None` if the workload has keys,
+/// because that request may then be about another key than the claim.
+fn last_keyless_read<'a>(wait: &Wait<'a>) -> Option<&'a MessageRow> {
+    let records = wait.records;
+    if records.workload.data_model()?.has_keys() {
+        return None;
+    }
+    wait.client_requests().rfind(|row| {
+        wait.stalled.contains(&row.dest) && row.answer.is_some() && !records.is_refused(row)
+    })
+}
+
 /// Explains the first request that failed, if the messages show a cause.
 pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Option<Diagnosis> {
     let unanswered = Unanswered::find(records, warnings);
+    // Prefer a request that no fault excuses.
     let ignored = unanswered
         .requests
         .values()
         .copied()
         .filter(|row| row.operation.is_some())
         .min_by_key(|row| records.is_near_fault(row));
-    // The first failure may have passed without consequences. The story then starts there, but is about another request.
-    let mut requests = records.first_failure().into_iter().chain(ignored);
-    requests.find_map(|request| {
-        let node = records.table.ends(request)[1];
-        let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
-        let mut draft = Draft::new(records);
-        draft.add_client_request(request, Tone::Wrong);
-        let attribution = best([
-            unanswered.detect_silence(&wait, &draft),
-            repetition::detect(&wait, &draft),
-        ])
-        .filter(|attribution| attribution.cause.is_some())?;
-        // What happened long after a request had failed, or on other nodes alone, does not explain that request.
-        // Only a node that never answers may show why at any later time.
-        let is_ignored = ignored.is_some_and(|row| row.id == request.id);
-        let deadline = to_history_time(request.sent_us) + DELAY_MAX;
-        let is_unrelated = |event: &Event| {
-            let message = records
-                .message_row(event.record)
-                .map(|row| &records.table.rows[row]);
-            event.at > deadline && !is_ignored
-                || message.is_none_or(|row| !records.table.ends(row).contains(&node))
-        };
-        let cause_events = &attribution.draft.events[1..];
-        if !cause_events.is_empty() && cause_events.iter().all(is_unrelated) {
-            return None;
-        }
-        let kind = records.kind(request);
-        let claim = match records.timely_answer(request) {
-            Some(_) => format!("a client's {kind} failed on {node}"),
-            None if unanswered.requests.contains_key(&request.id) => {
-                format!("{node} never answered a client's {kind}")
-            }
-            None => format!("{node} gave a client's {kind} no usable reply in time"),
-        };
-        Some(attribution.explain(FAILED_REQUESTS, &claim))
-    })
+    // The first failure may have had no consequences. The explanation then starts there, but is
+    // about the ignored request.
+    [records.first_failure(), ignored]
+        .into_iter()
+        .flatten()
+        .find_map(|request| {
+            let is_ignored = ignored.is_some_and(|row| row.id == request.id);
+            explain_one_failure(records, &unanswered, request, is_ignored)
+        })
+}
+
+/// Explains why one request failed, if the messages show a cause that is related to it.
+fn explain_one_failure(
+    records: &Records<'_>,
+    unanswered: &Unanswered<'_>,
+    request: &MessageRow,
+    is_ignored: bool,
+) -> Option<Diagnosis> {
+    let [_, node] = records.table.ends(request);
+    let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
+    let mut draft = Draft::new(records);
+    draft.add_client_request(request, Tone::Wrong);
+    let attribution = best([
+        unanswered.detect_silence(&wait, &draft),
+        repetition::detect(&wait, &draft),
+    ])
+    .filter(|attribution| attribution.cause.is_some())?;
+
+    // What happened long after a request had failed, or only on other nodes, does not explain that
+    // request. Only a node that never answers may show why at any later time.
+    let deadline = to_history_time(request.sent_us) + DELAY_MAX;
+    let is_unrelated = |event: &Event| {
+        let is_too_late = event.at > deadline && !is_ignored;
+        let involves_node = records
+            .message_row(event.record)
+            .is_some_and(|row| records.table.ends(&records.table.rows[row]).contains(&node));
+        is_too_late || !involves_node
+    };
+    // The first event is the request itself.
+    let cause_events = &attribution.draft.events[1..];
+    if !cause_events.is_empty() && cause_events.iter().all(is_unrelated) {
+        return None;
+    }
+
+    let kind = records.kind(request);
+    let claim = if records.timely_answer(request).is_some() {
+        format!("a client's {kind} failed on {node}")
+    } else if unanswered.requests.contains_key(&request.id) {
+        format!("{node} never answered a client's {kind}")
+    } else {
+        format!("{node} gave a client's {kind} no usable reply in time")
+    };
+    Some(attribution.explain(FAILED_REQUESTS, &claim))
 }
 
 /// Detects why values stopped reaching `node`, which had the time from the last write on to catch up.

@@ -7,65 +7,81 @@ use serde_json::Value as Json;
 use super::{Attribution, Cause, Draft, Wait};
 use crate::explanation::Tone;
 use crate::explanation::access::{Access, key_text};
-use crate::explanation::records::to_history_time;
+use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::story::add_access;
 use crate::limits::Limit;
-use crate::trace::{EndpointRole, MessageRow, role};
+use crate::trace::MessageRow;
 
-/// Equal requests may be the forwards of different clients' requests. They are retries only if this many in a row each
-/// follow the reply to the previous one, while no client's request reaches the node.
+/// Equal requests may be forwarded copies of different clients' requests. They count as retries
+/// only if this many in a row each follow the previous reply, with no client request in between.
 const RETRIES_MIN: usize = 4;
 
-/// Detects the earliest such request to or from a stalled node.
+/// A request from one server to another, with its reply.
+#[derive(Clone, Copy)]
+pub(super) struct Call<'a> {
+    pub request: &'a MessageRow,
+    pub reply: &'a MessageRow,
+}
+
+/// The first reply to each type of request, not counting errors. A protocol may refuse a request
+/// without an error, so later replies are compared with these.
+struct FirstReplies<'a> {
+    records: &'a Records<'a>,
+    by_kind: BTreeMap<usize, &'a MessageRow>,
+}
+
+impl<'a> FirstReplies<'a> {
+    fn of(wait: &Wait<'a>) -> FirstReplies<'a> {
+        let records = wait.records;
+        let mut by_kind = BTreeMap::new();
+        for request in wait.server_requests() {
+            if !records.is_refused(request)
+                && let Some(reply) = records.answer(request)
+            {
+                by_kind.entry(request.kind).or_insert(reply);
+            }
+        }
+        FirstReplies { records, by_kind }
+    }
+
+    /// Returns whether the reply is an error, or has flags that are all false.
+    fn is_refusal(&self, call: Call<'_>) -> bool {
+        if self.records.is_refused(call.request) {
+            return true;
+        }
+        let has_only_false_flags = |reply: &MessageRow| {
+            let data = self.records.table.data(reply);
+            data.values().filter_map(Json::as_bool).max() == Some(false)
+        };
+        // A flag that was false from the start, as in `"reject":false`, may mean success.
+        has_only_false_flags(call.reply) && !has_only_false_flags(self.by_kind[&call.request.kind])
+    }
+
+    /// Returns whether the reply has a field that the first reply lacked.
+    fn has_new_field(&self, call: Call<'_>) -> bool {
+        let table = self.records.table;
+        let first = table.data(self.by_kind[&call.request.kind]);
+        table
+            .data(call.reply)
+            .keys()
+            .any(|name| !first.contains_key(name))
+    }
+}
+
+/// Detects the earliest endlessly retried request to or from a stalled node.
 pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Attribution<'a>> {
     let records = wait.records;
     let table = wait.table;
-    let mut first_replies: BTreeMap<usize, &MessageRow> = BTreeMap::new();
-    for row in wait
-        .server_requests()
-        .filter(|row| !records.is_refused(row))
-    {
-        if let Some(reply) = records.answer(row) {
-            first_replies.entry(row.kind).or_insert(reply);
-        }
-    }
-    let data = |row: &MessageRow| {
-        let is_involved = wait.stalled.contains(&row.src) || wait.stalled.contains(&row.dest);
-        // A service answers the read of a missing key with an error, which is not a refusal.
-        let is_service_read =
-            role(table.ends(row)[1]) == EndpointRole::Service && records.kind(row) == "read";
-        (is_involved && !is_service_read && !table.is_body_truncated(row))
-            .then(|| table.data(row).into())
-    };
-    let says_no = |reply: &MessageRow| {
-        table.data(reply).values().filter_map(Json::as_bool).max() == Some(false)
-    };
-    // A flag that was false from the start, as in `"reject":false`, may mean success.
-    let is_refusal = |[row, reply]: [&MessageRow; 2]| {
-        records.is_refused(row) || says_no(reply) && !says_no(first_replies[&row.kind])
-    };
-    let has_new_field = |[row, reply]: [&MessageRow; 2]| {
-        let first = table.data(first_replies[&row.kind]);
-        table
-            .data(reply)
-            .keys()
-            .any(|name| !first.contains_key(name))
-    };
-    let copies = last_series(wait, data)
-        .filter(|copies| {
-            copies.len() > RETRIES_MIN
-                && copies
-                    .iter()
-                    .any(|[request, _]| (wait.since_us..wait.middle_us).contains(&request.sent_us))
-                && copies[copies.len() - 1][0].sent_us >= wait.middle_us
-        })
-        .filter(|copies| {
-            (is_refusal(copies[0]) || has_new_field(copies[0])) && are_retries(wait, copies)
-        })
-        .min_by_key(|copies| (!is_refusal(copies[0]), copies[0][0].id))?;
+    let first_replies = FirstReplies::of(wait);
+    let is_unusual = |call| first_replies.is_refusal(call) || first_replies.has_new_field(call);
+    // Prefer a refusal to a reply that merely has a new field.
+    let copies = last_series(wait, |request| comparable_data(wait, request))
+        .filter(|copies| copies.len() > RETRIES_MIN && spans_middle_of_wait(wait, copies))
+        .filter(|copies| is_unusual(copies[0]) && are_retries(wait, copies))
+        .min_by_key(|copies| (!first_replies.is_refusal(copies[0]), copies[0].request.id))?;
 
     let mut draft = draft.clone();
-    let [request, reply] = copies[0];
+    let Call { request, reply } = copies[0];
     let [sender, receiver] = table.ends(request);
     let kind = records.kind(request);
     let count = Limit::Count(copies.len() as u64);
@@ -77,7 +93,7 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Attributi
     draft.add_message(request, Tone::Wrong, &format!("{kind} × {count}"), text);
     let text = format!("{receiver} answered {}.", records.quote(reply));
     draft.add_message(reply, Tone::Wrong, records.kind(reply), text);
-    if !is_refusal(copies[0]) {
+    if !first_replies.is_refusal(copies[0]) {
         return Some(draft.without_cause());
     }
     if let Some(write) = last_write_before(wait, request)
@@ -90,6 +106,29 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Attributi
         "{sender} sent the same {kind} to {receiver} {count} times from {since:.3} s on, and {receiver} kept answering {outcome}"
     );
     Some(draft.blame(Cause::RepeatsWithoutProgress, clause))
+}
+
+/// Returns the data by which copies of a request are recognized, or `None` to ignore the request.
+fn comparable_data(wait: &Wait<'_>, request: &MessageRow) -> Option<Json> {
+    let is_involved = wait.stalled.contains(&request.src) || wait.stalled.contains(&request.dest);
+    // A service answers the read of a missing key with an error, which is not a refusal.
+    let is_service_read =
+        wait.records.is_to_service(request) && wait.records.kind(request) == "read";
+    if !is_involved || is_service_read || wait.table.is_body_truncated(request) {
+        return None;
+    }
+    Some(wait.table.data(request).into())
+}
+
+/// Returns whether a request was sent in the first half of the wait, and the last one after that.
+fn spans_middle_of_wait(wait: &Wait<'_>, calls: &[Call<'_>]) -> bool {
+    let first_half = wait.since_us..wait.middle_us;
+    calls
+        .iter()
+        .any(|call| first_half.contains(&call.request.sent_us))
+        && calls
+            .last()
+            .is_some_and(|call| call.request.sent_us >= wait.middle_us)
 }
 
 /// Returns the write that left the key of a service in the state in which `request` found it.
@@ -107,13 +146,13 @@ fn last_write_before<'a>(wait: &Wait<'a>, request: &MessageRow) -> Option<&'a Ac
         .rfind(|access| Some(access.reply) < request.answer)
 }
 
-/// Groups the answered requests of the whole run by link, type and `subject`, and omits those without a subject. Returns the
-/// last requests of each group that had one outcome, each with its reply.
+/// Groups the calls of the whole run by link, type and `subject`, and omits those without a
+/// subject. Returns the last *series* of each group: its final calls that all had the same outcome.
 pub(super) fn last_series<'a>(
     wait: &Wait<'a>,
     subject: impl Fn(&MessageRow) -> Option<Json>,
-) -> impl Iterator<Item = Vec<[&'a MessageRow; 2]>> {
-    let mut groups: BTreeMap<([usize; 3], String), Vec<[&MessageRow; 2]>> = BTreeMap::new();
+) -> impl Iterator<Item = Vec<Call<'a>>> {
+    let mut groups: BTreeMap<([usize; 3], String), Vec<Call<'a>>> = BTreeMap::new();
     for row in wait.server_requests() {
         if let Some(reply) = wait.records.answer(row)
             && let Some(subject) = subject(row)
@@ -122,11 +161,14 @@ pub(super) fn last_series<'a>(
             let series = groups.entry(group).or_default();
             if series
                 .last()
-                .is_some_and(|[_, last]| outcome(wait, last) != outcome(wait, reply))
+                .is_some_and(|last| outcome(wait, last.reply) != outcome(wait, reply))
             {
                 series.clear();
             }
-            series.push([row, reply]);
+            series.push(Call {
+                request: row,
+                reply,
+            });
         }
     }
     groups.into_values()
@@ -140,22 +182,22 @@ pub(super) fn outcome(wait: &Wait<'_>, reply: &MessageRow) -> String {
     }
 }
 
-pub(super) fn are_retries(wait: &Wait<'_>, copies: &[[&MessageRow; 2]]) -> bool {
+/// Returns whether `copies` contains at least [`RETRIES_MIN`] retries in a row.
+pub(super) fn are_retries(wait: &Wait<'_>, copies: &[Call<'_>]) -> bool {
     // A client's request may also arrive through another node.
     let client_kinds = BTreeSet::from_iter(wait.client_requests().map(|row| row.kind));
     let arrivals: BTreeSet<i64> = wait
         .requests
         .iter()
-        .filter(|row| row.dest == copies[0][0].src && client_kinds.contains(&row.kind))
+        .filter(|row| row.dest == copies[0].request.src && client_kinds.contains(&row.kind))
         .filter_map(|row| row.received_us)
         .collect();
+    let is_retry = |previous: &Call<'_>, next: &Call<'_>| {
+        let follows_reply = previous.reply.id < next.request.id;
+        let interval = previous.request.sent_us..=next.request.sent_us;
+        follows_reply && arrivals.range(interval).next().is_none()
+    };
     copies
-        .chunk_by(|[previous, reply], [next, _]| {
-            reply.id < next.id
-                && arrivals
-                    .range(previous.sent_us..=next.sent_us)
-                    .next()
-                    .is_none()
-        })
+        .chunk_by(is_retry)
         .any(|retries| retries.len() > RETRIES_MIN)
 }

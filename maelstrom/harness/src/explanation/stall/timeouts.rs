@@ -1,4 +1,7 @@
-//! Tells of a valid run in which requests timed out without any fault.
+//! Explains a valid run in which requests timed out although no fault was injected.
+//!
+//! A *call* is a request from one server to another. A client's request may have timed out because
+//! its node was waiting for the reply to a call.
 
 use std::collections::BTreeSet;
 
@@ -21,11 +24,11 @@ impl Results {
         self.diagnosis().filter(|story| story.anomaly == TIMEOUTS)
     }
 
-    /// Returns the timeouts of a run that fails for a lack of progress, which they may explain.
-    /// Returns `None` if the diagnosis or a protocol error says already that requests failed.
+    /// Returns the run's timeouts if the run failed for lack of progress, because they may be the
+    /// reason. Returns `None` if the diagnosis or a protocol error already reports failed requests.
     #[doc(hidden)]
     pub fn timeouts_beside_failure(&self) -> Option<&Timeouts> {
-        let is_told = self.breach().is_some()
+        let is_already_reported = self.breach().is_some()
             || self.is_stall_diagnosis
             || self
                 .diagnosis()
@@ -33,7 +36,7 @@ impl Results {
         let lacks_progress = self.verdict() != Verdict::Valid
             && !self.is_interrupted()
             && self.has_only_missing_values();
-        if lacks_progress && !is_told {
+        if lacks_progress && !is_already_reported {
             self.timeouts()
         } else {
             None
@@ -41,7 +44,8 @@ impl Results {
     }
 }
 
-/// Explains the first of the run's timeouts, unless something worse has happened.
+/// Explains the run's first timeout. Returns `None` if the run is not valid, or if a warning proves
+/// a bug.
 pub(in crate::explanation) fn explain_timeouts(
     records: &Records<'_>,
     warnings: &[Warning],
@@ -80,54 +84,86 @@ pub(in crate::explanation) fn explain_timeouts(
     Some(attribution.explain(TIMEOUTS, &timeouts.to_string()))
 }
 
-/// Adds the oldest request of the client's node that was open during the second half of the
-/// client's wait, and such a request in the opposite direction. Returns a clause that states them.
+/// Adds a call for which the client's node was waiting, and the peer's open call to that node, if
+/// there is one. Returns a clause that describes them, in which "one" is a timed-out operation.
 fn add_open_calls(draft: &mut Draft<'_>, request: &MessageRow, deadline_us: i64) -> Option<String> {
     let records = draft.records;
-    let table = records.table;
     let middle_us = request.sent_us.midpoint(deadline_us);
-    let answered = table.rows.iter().filter(|row| row.answer.is_some());
-    let answerable: BTreeSet<usize> = answered.clone().map(|row| row.kind).collect();
+    let open_calls = calls_open_throughout(records, middle_us, deadline_us);
+    let (call, reverse) = choose_call(&open_calls, request.dest)?;
+
+    let [node, peer] = records.table.ends(call);
+    draft.add_quoted_message(call, Tone::Missing);
+    let clause = match reverse {
+        Some(reverse) => {
+            draft.add_quoted_message(reverse, Tone::Missing);
+            format!("while one waited, {node} and {peer} owed each other a reply")
+        }
+        None => {
+            let kind = records.kind(call);
+            format!("while one waited on {node}, {peer} owed {node} a reply to its {kind}")
+        }
+    };
+    Some(clause)
+}
+
+/// Returns the calls that had arrived by `from_us` and got no reply before `to_us`, oldest first.
+/// Calls that never got a reply come last, because they may not need one.
+fn calls_open_throughout<'a>(
+    records: &Records<'a>,
+    from_us: i64,
+    to_us: i64,
+) -> Vec<&'a MessageRow> {
+    let table = records.table;
     // A retry may reuse its `msg_id`, so one reply answers every copy.
-    let answered_in_time: BTreeSet<_> = answered
-        .filter(|row| {
-            records
-                .answer(row)
-                .is_some_and(|reply| reply.sent_us < deadline_us)
-        })
-        .map(|row| (row.src, row.dest, row.msg_id))
-        .collect();
-    let mut open_calls: Vec<&MessageRow> = table
+    let call_id = |row: &MessageRow| (row.src, row.dest, row.msg_id);
+    let mut kinds_with_replies = BTreeSet::new();
+    let mut answered_in_time = BTreeSet::new();
+    for row in table.rows.iter().filter(|row| row.answer.is_some()) {
+        kinds_with_replies.insert(row.kind);
+        if records
+            .answer(row)
+            .is_some_and(|reply| reply.sent_us < to_us)
+        {
+            answered_in_time.insert(call_id(row));
+        }
+    }
+
+    let is_call = |row: &MessageRow| {
+        table.is_between_servers(row)
+            && !row.is_relayed()
+            && row.msg_id.is_some()
+            && kinds_with_replies.contains(&row.kind)
+    };
+    let is_open = |row: &MessageRow| {
+        row.received_us.is_some_and(|at_us| at_us <= from_us)
+            && !answered_in_time.contains(&call_id(row))
+    };
+    let mut calls: Vec<&MessageRow> = table
         .rows
         .iter()
-        .filter(|row| table.is_between_servers(row) && !row.is_relayed())
-        .filter(|row| row.msg_id.is_some() && answerable.contains(&row.kind))
-        .filter(|row| row.received_us.is_some_and(|at_us| at_us <= middle_us))
-        .filter(|row| !answered_in_time.contains(&(row.src, row.dest, row.msg_id)))
+        .filter(|row| is_call(row) && is_open(row))
         .collect();
-    // A message that never gets a reply may not need one.
-    open_calls.sort_by_key(|row| row.answer.is_none());
-    let reverse_of = |call: &MessageRow| {
-        open_calls
+    calls.sort_by_key(|row| row.answer.is_none());
+    calls
+}
+
+/// Returns the first of `node`'s calls for which there is also a call in the opposite direction,
+/// together with that call. If there is no such pair, returns the node's first call alone.
+fn choose_call<'a>(
+    calls: &[&'a MessageRow],
+    node: usize,
+) -> Option<(&'a MessageRow, Option<&'a MessageRow>)> {
+    let own_calls = || calls.iter().copied().filter(|call| call.src == node);
+    for call in own_calls() {
+        let reverse = calls
             .iter()
-            .find(|row| row.src == call.dest && row.dest == call.src)
-    };
-    let call = open_calls
-        .iter()
-        .filter(|row| row.src == request.dest)
-        .min_by_key(|call| reverse_of(call).is_none())?;
-    let [node, peer] = table.ends(call);
-    let kind = records.kind(call);
-    draft.add_quoted_message(call, Tone::Missing);
-    let Some(reverse) = reverse_of(call) else {
-        return Some(format!(
-            "while one waited on {node}, {peer} owed {node} a reply to its {kind}"
-        ));
-    };
-    draft.add_quoted_message(reverse, Tone::Missing);
-    Some(format!(
-        "while one waited, {node} and {peer} owed each other a reply"
-    ))
+            .find(|other| other.src == call.dest && other.dest == node);
+        if let Some(&reverse) = reverse {
+            return Some((call, Some(reverse)));
+        }
+    }
+    Some((own_calls().next()?, None))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::explanation::records::Records;
 use crate::trace::{MessageRow, MessageTable};
 
+/// A period that lasts until the end of the run, with the requests to search for a cause.
 pub(in crate::explanation) struct Wait<'a> {
     pub records: &'a Records<'a>,
     pub table: &'a MessageTable,
@@ -45,7 +46,8 @@ impl<'a> Wait<'a> {
             middle_us: since_us.midpoint(records.history.end().as_micros() as i64),
             answerable: requests
                 .iter()
-                .filter_map(|row| row.answer.and(Some(row.kind)))
+                .filter(|row| row.answer.is_some())
+                .map(|row| row.kind)
                 .collect(),
             requests,
         }

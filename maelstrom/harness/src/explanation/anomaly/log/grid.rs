@@ -34,11 +34,7 @@ impl AffectedMessages<'_> {
 
     /// Returns the affected offsets and their nearest neighbors in `views`, in ascending order.
     fn columns(&self, views: &[&LogView<'_>]) -> Vec<i64> {
-        let mut columns: Vec<i64> = views
-            .iter()
-            .flat_map(|view| &view.messages)
-            .map(|(offset, _)| *offset)
-            .collect();
+        let mut columns: Vec<i64> = views.iter().flat_map(|view| view.offsets()).collect();
         columns.sort_by_key(|&column| {
             let distance = self
                 .offsets
@@ -107,11 +103,16 @@ impl AffectedMessages<'_> {
                 .filter_map(|offset| self.describe_observation(poll, *offset)),
         );
         let (first, last) = poll.offset_range();
-        let content = match (first == last, observations.is_empty()) {
-            (true, true) => format!("offset {first}"),
-            (true, false) => observations,
-            (false, true) => format!("offsets {first} to {last}"),
-            (false, false) => format!("offsets {first} to {last}, with {observations}"),
+        let content = if first != last {
+            let mut content = format!("offsets {first} to {last}");
+            if !observations.is_empty() {
+                content += &format!(", with {observations}");
+            }
+            content
+        } else if observations.is_empty() {
+            format!("offset {first}")
+        } else {
+            observations
         };
         format!("{action}: {content}.")
     }

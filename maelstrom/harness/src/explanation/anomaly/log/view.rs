@@ -51,10 +51,28 @@ impl<'a> LogView<'a> {
         views
     }
 
+    /// Returns the first message. A view always has at least one.
+    pub fn first_message(&self) -> &'a Value {
+        let (_, message) = self.messages[0];
+        message
+    }
+
+    pub fn lowest_offset(&self) -> i64 {
+        self.offsets().min().unwrap_or(0)
+    }
+
+    pub fn highest_offset(&self) -> i64 {
+        self.offsets().max().unwrap_or(0)
+    }
+
+    /// Returns the offsets of the messages, in the order in which the operation lists them.
+    pub fn offsets(&self) -> impl Iterator<Item = i64> {
+        self.messages.iter().map(|(offset, _)| *offset)
+    }
+
     /// Returns the lowest and highest offsets.
     pub fn offset_range(&self) -> (i64, i64) {
-        let offsets = || self.messages.iter().map(|(offset, _)| *offset);
-        (offsets().min().unwrap_or(0), offsets().max().unwrap_or(0))
+        (self.lowest_offset(), self.highest_offset())
     }
 
     /// Describes a send in one sentence.
@@ -97,9 +115,5 @@ pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
 }
 
 fn highest_offset(views: &[LogView<'_>]) -> Option<i64> {
-    views
-        .iter()
-        .flat_map(|view| &view.messages)
-        .map(|(offset, _)| *offset)
-        .max()
+    views.iter().flat_map(LogView::offsets).max()
 }
