@@ -124,36 +124,43 @@ pub(crate) async fn run_async(
     if !checks_recovery || outcome.failure.is_some() {
         return outcome;
     }
-    match recovery::model_to_check(&runner, &outcome) {
-        Ok(model) => {
-            runner.announce("Checking that the cluster recovers...");
-            runner.begin_phase("recovery check");
-            caller.borrow_mut().is_history_over = true;
-            if plan.storms == StormPolicy::Warn {
-                // The verdict no longer depends on the run.
-                storms.borrow_mut().policy = StormPolicy::Abort;
-            }
-            let earlier = EarlierPhases {
-                healed_at: state.healed_at,
-                held_partition: state.held_partition,
-                commands: commands.as_ref(),
-                audits: &audits,
-                traffic: &traffic,
-            };
-            recovery::run(&mut runner, &mut plan, model, earlier, &mut outcome).await;
-            outcome.add_later_records(&mut runner);
-            outcome.recount_unanswered_requests(&plan, &audits.borrow());
+    let model = match recovery::model_to_check(&runner, &outcome) {
+        Ok(model) => model,
+        Err(reason) => {
+            outcome.recovery = Err(reason.to_string());
+            return outcome;
         }
-        Err(reason) => outcome.recovery = Err(reason.to_string()),
+    };
+
+    runner.announce("Checking that the cluster recovers...");
+    runner.begin_phase("recovery check");
+    caller.borrow_mut().is_history_over = true;
+    if plan.storms == StormPolicy::Warn {
+        // The verdict no longer depends on the run.
+        storms.borrow_mut().policy = StormPolicy::Abort;
     }
+    let earlier = EarlierPhases {
+        healed_at: state.healed_at,
+        held_partition: state.held_partition,
+        commands: commands.as_ref(),
+        audits: &audits,
+        traffic: &traffic,
+    };
+    recovery::run(&mut runner, &mut plan, model, earlier, &mut outcome).await;
+    outcome.add_later_records(&mut runner);
+    outcome.recount_unanswered_requests(&plan, &audits.borrow());
     outcome
 }
 
 /// Adds the messages that repeat to the error for a run that exceeded its host's limit on messages.
 fn explain_flood(failure: anyhow::Error, storms: &StormWatch) -> anyhow::Error {
-    let flood = failure.downcast_ref::<TooManyMessages>();
-    let storm = flood.and_then(|flood| storms.explain(&flood.to_string()));
-    storm.map_or(failure, Into::into)
+    let Some(flood) = failure.downcast_ref::<TooManyMessages>() else {
+        return failure;
+    };
+    match storms.explain(&flood.to_string()) {
+        Some(storm) => storm.into(),
+        None => failure,
+    }
 }
 
 /// The observer that was passed to [`run`].
@@ -175,7 +182,7 @@ impl Observer for Caller<'_> {
     }
 }
 
-/// What a phase leaves for the later phases and for the outcome.
+/// The state that a phase passes on to the later phases and to the outcome.
 struct SharedState {
     /// The random numbers of the workload's generators.
     generator_rng: ChaCha8Rng,
@@ -213,7 +220,11 @@ async fn record_history(
         resume::skip_prefix(runner, &mut *generators.main, &mut state.generator_rng);
         start = Duration::ZERO;
     }
-    let heal_time = heal::RECOVERY_PERIOD * u32::from(state.has_final_reads);
+    let heal_time = if state.has_final_reads {
+        heal::RECOVERY_PERIOD
+    } else {
+        Duration::ZERO
+    };
     runner.position.total = Some(plan.settings.time_limit.saturating_add(heal_time));
     runner.begin_phase("load");
     load::run(runner, plan, state, commands, generators.main, start).await?;

@@ -33,7 +33,8 @@ impl Operations {
         if now >= cutoff {
             return Next::Wait(Some(cutoff));
         }
-        self.0.borrow_mut().0.next(&mut Turn {
+        let ObservingGenerator(generator) = &mut *self.0.borrow_mut();
+        generator.next(&mut Turn {
             now,
             threads: &runner.threads,
             rng,

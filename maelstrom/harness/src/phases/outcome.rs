@@ -144,18 +144,24 @@ impl Outcome {
                 value: entry.value.to_plain_json(),
             }));
 
+        self.add_later_warnings(runner);
+    }
+
+    /// Adds the stack traces and protocol breaches since the history ended to the warnings.
+    fn add_later_warnings(&mut self, runner: &mut Runner<'_>) {
         // The host's totals of stack traces cover the whole run, so they replace the earlier ones.
         warn_about_stderr(runner);
         self.warnings
             .retain(|warning| warning.kind != WarningKind::StackTrace);
         for later in take(&mut runner.warnings).into_list(&runner.settings.nodes) {
             // The check provokes errors and late replies, but nothing excuses a breach of the protocol.
-            if later.kind != WarningKind::StackTrace && !WarningKind::BREACHES.contains(&later.kind)
-            {
+            let is_relevant = later.kind == WarningKind::StackTrace
+                || WarningKind::BREACHES.contains(&later.kind);
+            if !is_relevant {
                 continue;
             }
             let is_same =
-                |warning: &&mut Warning| (warning.kind, &warning.node) == (later.kind, &later.node);
+                |warning: &&mut Warning| warning.kind == later.kind && warning.node == later.node;
             match self.warnings.iter_mut().find(is_same) {
                 Some(earlier) => earlier.count += later.count,
                 None => self.warnings.push(later),
@@ -178,8 +184,12 @@ impl Outcome {
             self.fault_counts,
             self.ended_at,
         );
-        let remaining = audits.omissions(&run).into_iter().find(is_unanswered);
-        self.warnings.splice(index..=index, remaining);
+        match audits.omissions(&run).into_iter().find(is_unanswered) {
+            Some(recounted) => self.warnings[index] = recounted,
+            None => {
+                self.warnings.remove(index);
+            }
+        }
     }
 
     /// Returns what the recovery check saw.

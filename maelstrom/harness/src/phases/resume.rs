@@ -101,6 +101,12 @@ impl Replies {
         }
     }
 
+    fn are_all_replayed(&self) -> bool {
+        self.recorded
+            .keys()
+            .all(|key| self.replayed.contains_key(key))
+    }
+
     /// Returns a warning for each node whose replies differ from the recording. The warning gives the number of
     /// differing replies, and shows the first of them.
     fn differences(&self, nodes: &[String]) -> Vec<String> {
@@ -112,13 +118,12 @@ impl Replies {
             }
             let replayed = replayed.map_or_else(|| "nothing yet".to_owned(), Json::to_string);
             let (node, dest, _) = key;
-            let first_difference = || {
-                (
-                    0,
-                    format!("it sent {dest} {recorded} before, and {replayed} now"),
-                )
-            };
-            by_node.entry(*node).or_insert_with(first_difference).0 += 1;
+            let first_difference =
+                || format!("it sent {dest} {recorded} before, and {replayed} now");
+            let (count, _) = by_node
+                .entry(*node)
+                .or_insert_with(|| (0, first_difference()));
+            *count += 1;
         }
         by_node
             .into_iter()
@@ -296,12 +301,7 @@ impl Replay<'_, '_> {
         const TIMEOUT: Duration = Duration::from_secs(2);
         const POLL_INTERVAL: Duration = Duration::from_millis(10);
         let deadline = self.runner.host.now() + TIMEOUT;
-        while self.runner.host.now() < deadline
-            && replies
-                .recorded
-                .keys()
-                .any(|key| !replies.replayed.contains_key(key))
-        {
+        while self.runner.host.now() < deadline && !replies.are_all_replayed() {
             self.replay_until(self.runner.host.now() + POLL_INTERVAL, replies)?;
         }
         Ok(())
@@ -382,35 +382,7 @@ impl Replay<'_, '_> {
         prefix: RecordedPrefix,
         in_flight: BTreeMap<u64, Message>,
     ) -> Result<()> {
-        let mut pending_invocations: BTreeMap<Process, Operation> = BTreeMap::new();
-        let thread_count = self.runner.threads.len() as u64;
-        for operation in prefix.operations {
-            if let Process::Client(process) = operation.process {
-                self.runner
-                    .threads
-                    .restore_process((process % thread_count) as usize, process);
-                match operation.kind {
-                    Kind::Invoke => {
-                        drop(pending_invocations.insert(operation.process, operation.clone()))
-                    }
-                    _ => drop(pending_invocations.remove(&operation.process)),
-                }
-            }
-            self.runner.record_entry(operation);
-        }
-        // The clients of the recorded run no longer exist, so their pending operations have an unknown outcome.
-        for (process, invocation) in pending_invocations {
-            if let Process::Client(id) = process {
-                self.runner
-                    .threads
-                    .replace_process((id % thread_count) as usize);
-            }
-            self.runner.record_entry(Operation {
-                time: prefix.end,
-                kind: Kind::Info,
-                ..invocation
-            });
-        }
+        self.adopt_history(prefix);
         let faults: Vec<Operation> = self
             .runner
             .history
@@ -429,6 +401,38 @@ impl Replay<'_, '_> {
         }
         self.runner.net.unregister_clients();
         Ok(())
+    }
+
+    /// Copies the prefix's operations into this run's history, and completes the pending ones.
+    fn adopt_history(&mut self, prefix: RecordedPrefix) {
+        let mut pending_invocations: BTreeMap<Process, Operation> = BTreeMap::new();
+        let thread_count = self.runner.threads.len() as u64;
+        for operation in prefix.operations {
+            if let Process::Client(process) = operation.process {
+                self.runner
+                    .threads
+                    .restore_process((process % thread_count) as usize, process);
+                if operation.kind == Kind::Invoke {
+                    pending_invocations.insert(operation.process, operation.clone());
+                } else {
+                    pending_invocations.remove(&operation.process);
+                }
+            }
+            self.runner.record_entry(operation);
+        }
+        // The clients of the recorded run no longer exist, so their pending operations have an unknown outcome.
+        for (process, invocation) in pending_invocations {
+            if let Process::Client(id) = process {
+                self.runner
+                    .threads
+                    .replace_process((id % thread_count) as usize);
+            }
+            self.runner.record_entry(Operation {
+                time: prefix.end,
+                kind: Kind::Info,
+                ..invocation
+            });
+        }
     }
 }
 

@@ -1,7 +1,8 @@
 //! Ends a run whose nodes exhaust their budget of messages, which is called a *storm*.
 //!
 //! The budget is a token bucket that all nodes share. Each message that a node writes takes a token, and time and
-//! client requests refill the bucket. Nothing else decides. The messages that repeat only explain the storm.
+//! client requests refill the bucket. Only the bucket decides whether there is a storm. Repeated
+//! messages are counted just to explain it.
 //!
 //! Replies take tokens too. Two messages count as the same if they differ only in `msg_id` and `in_reply_to`.
 
@@ -72,9 +73,10 @@ impl fmt::Display for Storm {
             "{}\nThe most frequent messages, without msg_id and in_reply_to:",
             self.statement
         )?;
-        self.flows
-            .iter()
-            .try_for_each(|flow| write!(f, "\n  {flow}"))
+        for flow in &self.flows {
+            write!(f, "\n  {flow}")?;
+        }
+        Ok(())
     }
 }
 
@@ -161,7 +163,9 @@ impl StormWatch {
     fn remember(&mut self, ends: [Endpoint<'_>; 2], body: &Body, at: Duration) {
         for end in ends {
             let index = end.id.index();
-            self.names.resize(self.names.len().max(index + 1), None);
+            if self.names.len() <= index {
+                self.names.resize(index + 1, None);
+            }
             self.names[index].get_or_insert_with(|| end.name.to_owned());
         }
         while self.recent_bytes + body.len() > RECENT_BYTES_MAX
@@ -199,9 +203,9 @@ impl StormWatch {
         let busiest = flows.first()?;
         let span = now.saturating_sub(oldest.at);
         let request_count = self.request_count - oldest.request_count;
-        if busiest.count < REPEATS_MIN.max(REPEATS_PER_REQUEST_MIN * request_count)
-            || (busiest.count as f64) < REPEATS_PER_SECOND_MIN * span.as_secs_f64()
-        {
+        let is_too_few = busiest.count < REPEATS_MIN.max(REPEATS_PER_REQUEST_MIN * request_count);
+        let is_too_slow = (busiest.count as f64) < REPEATS_PER_SECOND_MIN * span.as_secs_f64();
+        if is_too_few || is_too_slow {
             return None;
         }
         let [sender, receiver] = self.parties(busiest.link);
@@ -263,8 +267,8 @@ struct Flow {
 }
 
 impl Flow {
-    /// Returns the largest flows first, but replies after the requests that cause them. Omits bystanders, which have less
-    /// than half of the average size.
+    /// Returns the largest flows first, but replies after the requests that cause them. Omits the
+    /// flows that have less than half of the average size.
     fn most_frequent(messages: vec_deque::Iter<'_, Written>) -> Vec<Flow> {
         let mut flows = BTreeMap::new();
         for Written { link, body, .. } in messages.clone().rev() {

@@ -48,11 +48,14 @@ pub(super) struct Attacks {
     pub held_partition: Option<FaultId>,
 }
 
-struct CurrentAttack(Option<Box<dyn Attacker>>);
+struct CurrentAttack {
+    /// `None` between attacks.
+    attacker: Option<Box<dyn Attacker>>,
+}
 
 impl Observer for CurrentAttack {
     fn observe(&mut self, event: Event<'_>) {
-        let Some(attack) = &mut self.0 else {
+        let Some(attack) = &mut self.attacker else {
             return;
         };
         let node = |server: Endpoint<'_>| (server.role == Role::Node).then(|| server.id.index());
@@ -80,7 +83,7 @@ impl CurrentAttack {
     /// If `request` is a write, tells the adversary that the write was acknowledged.
     fn acknowledge_write(&mut self, now: Duration, request: Request) {
         if request.is_write
-            && let Some(attack) = self.0.as_mut()
+            && let Some(attack) = self.attacker.as_mut()
         {
             attack.on_write_acknowledged(now, request);
         }
@@ -96,7 +99,7 @@ impl Attacks {
         may_hold_partition: bool,
     ) -> Attacks {
         Attacks {
-            current: runner.observers.attach(CurrentAttack(None)),
+            current: runner.observers.attach(CurrentAttack { attacker: None }),
             moves: std::mem::take(&mut plan.moves),
             seeds: [plan.seed, plan.adversary_seed],
             count: 0,
@@ -112,7 +115,7 @@ impl Attacks {
     }
 
     pub fn into_moves(self) -> Moves {
-        let attack = self.current.borrow_mut().0.take();
+        let attack = self.current.borrow_mut().attacker.take();
         attack.map_or(self.moves, |mut attack| std::mem::take(attack.moves()))
     }
 
@@ -144,14 +147,14 @@ impl Attacks {
             )),
             None => Box::new(Attack::new(adversary, seeds, moves, runner.now())),
         };
-        self.current.borrow_mut().0 = Some(attack);
+        self.current.borrow_mut().attacker = Some(attack);
         Ok(())
     }
 
     /// Stops the current attack, if any, and ends the faults that it injected. The adversary's pending requests fall
     /// back to the normal timeout.
     pub fn stop(&mut self, runner: &mut Runner<'_>) -> Result<()> {
-        let Some(mut attack) = self.current.borrow_mut().0.take() else {
+        let Some(mut attack) = self.current.borrow_mut().attacker.take() else {
             return Ok(());
         };
         if self.may_hold_partition {
@@ -174,18 +177,17 @@ impl Attacks {
     pub fn run_due(&mut self, runner: &mut Runner<'_>, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = runner.now();
-            let Some(next_step_at) = self
-                .current
-                .borrow()
-                .0
-                .as_ref()
-                .map(|attack| attack.next_at())
-            else {
-                return Ok(None);
+            let next_step_at = match &self.current.borrow().attacker {
+                Some(attack) => attack.next_at(),
+                None => return Ok(None),
             };
             match next_step_at {
-                Some(at) if at > now && now < end => return Ok(Some(at.min(end))),
-                Some(_) if now < end => self.run_step(runner, now)?,
+                Some(at) if now < end => {
+                    if at > now {
+                        return Ok(Some(at.min(end)));
+                    }
+                    self.run_step(runner, now)?;
+                }
                 _ => self.stop(runner)?,
             }
         }
@@ -195,14 +197,15 @@ impl Attacks {
         let mut requests = Vec::new();
         runner.update_faults(|cx| {
             let mut current = self.current.borrow_mut();
-            let attack = current.0.as_mut().expect("the adversary is active");
+            let attack = current.attacker.as_mut().expect("the adversary is active");
             let records = attack.run_next_task(now, cx);
             requests.extend(attack.take_requests());
             records
         })?;
-        requests
-            .into_iter()
-            .try_for_each(|request| self.start_probe(runner, request))
+        for request in requests {
+            self.start_probe(runner, request)?;
+        }
+        Ok(())
     }
 
     /// Translates a request of the adversary into operations of the workload, and starts the first operation.
@@ -261,7 +264,7 @@ impl Task for Probe {
         if self.request.is_node_isolated {
             invocation = invocation.with(TO_ISOLATED_NODE, true);
         }
-        if let Some(attack) = &mut self.attack.borrow_mut().0 {
+        if let Some(attack) = &mut self.attack.borrow_mut().attacker {
             attack
                 .moves()
                 .moves_by_invocation
@@ -272,7 +275,7 @@ impl Task for Probe {
     }
 
     fn min_timeout(&self) -> Duration {
-        match self.attack.borrow().0 {
+        match self.attack.borrow().attacker {
             Some(_) => PROBE_TIMEOUT,
             None => Duration::ZERO,
         }
@@ -286,7 +289,7 @@ impl Task for Probe {
         if !self.remaining_operations.is_empty() {
             return;
         }
-        let Some(attack) = &mut self.attack.borrow_mut().0 else {
+        let Some(attack) = &mut self.attack.borrow_mut().attacker else {
             return;
         };
         if !self.request.is_write {

@@ -124,26 +124,32 @@ impl Commands {
     /// Compares each message that a command has named with its expected type. If the schedule states none, records the
     /// actual type, so that the stored schedule notices when another message takes this position.
     fn check_named_messages(&self, runner: &mut Runner<'_>) {
-        let messages = self.messages.as_ref();
-        let named = messages.map(|messages| messages.borrow().named().clone());
-        for (position, actual) in named.unwrap_or_default() {
+        let Some(messages) = &self.messages else {
+            return;
+        };
+        let named = messages.borrow().named().clone();
+        for (position, actual) in named {
             let (src, dest, nth) = position;
             let [from, to] = [src, dest].map(|endpoint| runner.net.name(endpoint).to_string());
             let name = format!("message {nth} from {from} to {to}");
-            match (actual, self.expected_types.get(&position)) {
-                (None, _) => self.report_mismatch(runner, &format!("{name} was never sent")),
-                (Some(actual), Some(expected)) if actual != *expected => {
-                    self.report_mismatch(
-                        runner,
-                        &format!("{name} had the type {actual}, not {expected}"),
-                    );
+            let Some(actual) = actual else {
+                self.report_mismatch(runner, &format!("{name} was never sent"));
+                continue;
+            };
+            match self.expected_types.get(&position) {
+                Some(expected) if actual == *expected => {}
+                Some(expected) => {
+                    let text = format!("{name} had the type {actual}, not {expected}");
+                    self.report_mismatch(runner, &text);
                 }
-                (Some(_), Some(_)) => {}
-                (Some(kind), None) => {
+                None => {
                     let message = MessageName::OnLink { from, to, nth };
                     runner.observers.notify(Event::Command {
                         at: Duration::ZERO,
-                        command: &Command::Expect { message, kind },
+                        command: &Command::Expect {
+                            message,
+                            kind: actual,
+                        },
                     });
                 }
             }
@@ -170,13 +176,7 @@ impl Commands {
             let Some(IssuedCommand { command, answer_to }) = source.next(now) else {
                 return Ok(source.next_at());
             };
-            let command = self.make_replayable(runner, command).and_then(|command| {
-                match refusal_reason(runner, &command) {
-                    Some(reason) => Err(reason),
-                    None => Ok(command),
-                }
-            });
-            match command {
+            match self.validate(runner, command) {
                 Ok(command) => {
                     runner.observers.notify(Event::Command {
                         at: now,
@@ -196,6 +196,15 @@ impl Commands {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the replayable form of a command, or the reason why it cannot be executed now.
+    fn validate(&self, runner: &Runner<'_>, command: Command) -> Result<Command, String> {
+        let command = self.make_replayable(runner, command)?;
+        match refusal_reason(runner, &command) {
+            Some(reason) => Err(reason),
+            None => Ok(command),
+        }
     }
 
     /// Converts a command to a form that can be replayed, or returns the reason for refusing it.
@@ -301,10 +310,13 @@ impl Commands {
     }
 
     fn act_on(&self, runner: &mut Runner<'_>, message: &MessageName, action: MessageAction) {
-        if let Some(position @ (src, dest, nth)) = link_position(runner, message)
-            && let Some(messages) = &self.messages
-            && !messages.borrow_mut().apply_action_at(position, action)
-        {
+        let (Some(position), Some(messages)) = (link_position(runner, message), &self.messages)
+        else {
+            return;
+        };
+        let is_applied = messages.borrow_mut().apply_action_at(position, action);
+        if !is_applied {
+            let (src, dest, nth) = position;
             let [from, to] = [src, dest].map(|endpoint| runner.net.name(endpoint));
             let text = format!("message {nth} from {from} to {to} had already arrived");
             self.report_mismatch(runner, &text);
@@ -325,26 +337,17 @@ fn link_position(runner: &Runner<'_>, message: &MessageName) -> Option<LinkPosit
 
 /// Returns the reason why a command cannot be executed now, if there is one.
 fn refusal_reason(runner: &Runner<'_>, command: &Command) -> Option<String> {
-    let (node, must_be_running) = match command {
+    let is_down = |node: &str| runner.nodes.is_down(node_index(runner, node));
+    match command {
         Command::Request { node, .. }
         | Command::Kill { node }
         | Command::Pause { node }
-        | Command::Resume { node } => (node, true),
-        Command::Restart { node } => (node, false),
-        Command::Back { .. } => {
-            return Some(
-                "real processes cannot be rewound: eddy live --from RUN --at S replays a run"
-                    .to_owned(),
-            );
-        }
-        _ => return None,
-    };
-    match (
-        runner.nodes.is_down(node_index(runner, node)),
-        must_be_running,
-    ) {
-        (true, true) => Some(format!("{node} is not running")),
-        (false, false) => Some(format!("{node} is running")),
+        | Command::Resume { node } => is_down(node).then(|| format!("{node} is not running")),
+        Command::Restart { node } => (!is_down(node)).then(|| format!("{node} is running")),
+        Command::Back { .. } => Some(
+            "real processes cannot be rewound: eddy live --from RUN --at S replays a run"
+                .to_owned(),
+        ),
         _ => None,
     }
 }

@@ -26,14 +26,12 @@ pub(super) fn send(
     if let Some(fields) = body.as_object_mut() {
         fields.remove("msg_id");
     }
-    if let invocation @ Some(_) = matching_operation(runner, node, &body) {
-        return runner.begin_task(
-            node,
-            ManualOperation {
-                invocation,
-                answer_to,
-            },
-        );
+    if let Some(invocation) = matching_operation(runner, node, &body) {
+        let operation = ManualOperation {
+            invocation: Some(invocation),
+            answer_to,
+        };
+        return runner.begin_task(node, operation);
     }
     record(runner, node, "body", &body);
     runner.request(

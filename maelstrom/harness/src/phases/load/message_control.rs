@@ -108,7 +108,8 @@ impl MessageControl {
     /// Returns the link position of the oldest message in flight.
     pub(super) fn oldest_in_flight(&self) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
-        self.link_positions.get(&messages.first()?.1.id).copied()
+        let (_, oldest) = messages.first()?;
+        self.link_positions.get(&oldest.id).copied()
     }
 
     /// Applies an action to the message at a link position. If that message has not been sent yet, the action is
@@ -120,11 +121,9 @@ impl MessageControl {
     ) -> bool {
         self.name(link_position);
         let (src, dest, nth) = link_position;
-        if self
-            .sent_counts
-            .get(&(src, dest))
-            .is_none_or(|count| *count < nth)
-        {
+        let sent_count = self.sent_counts.get(&(src, dest));
+        let is_sent = sent_count.is_some_and(|count| *count >= nth);
+        if !is_sent {
             self.pending_actions.insert(link_position, action);
             return true;
         }

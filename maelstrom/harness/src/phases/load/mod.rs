@@ -14,7 +14,7 @@ use anyhow::Result;
 use super::operations::Operations;
 use super::{Plan, SharedState};
 use crate::decisions::Kept;
-use crate::generator::{Generator, Next, PinnedGenerator};
+use crate::generator::{Generator, Invocation, Next, PinnedGenerator};
 use crate::host::Interrupted;
 use crate::observer::Event;
 use crate::runner::{Runner, earliest};
@@ -64,16 +64,16 @@ pub(super) async fn run(
         .is_some_and(|commands| commands.is_interactive());
     // The history must not depend on whether the recovery check follows.
     let may_hold_partition = !state.has_final_reads && plan.fault_free_tail.is_zero();
+    let fault_period = plan
+        .settings
+        .time_limit
+        .saturating_sub(plan.fault_free_tail);
     let mut load = Load {
         operations: Operations::attach(runner, generator),
         faults: FaultInjector {
             attacks: Attacks::attach(runner, plan, has_traffic, may_hold_partition),
             nemesis: &mut plan.nemesis,
-            end: start
-                + plan
-                    .settings
-                    .time_limit
-                    .saturating_sub(plan.fault_free_tail),
+            end: start + fault_period,
             heals_at_end: !plan.fault_free_tail.is_zero(),
         },
         kept_operations: &plan.kept_operations,
@@ -138,42 +138,28 @@ impl Load<'_> {
                 }
             }
             let next_fault_at = self.faults.run_due(runner)?;
-            let next_operation_at =
-                match self
-                    .operations
-                    .next(runner, &mut self.state.generator_rng, cutoff)
-                {
-                    Next::Invoke {
-                        thread,
-                        at,
-                        invocation,
-                    } => {
-                        let number = self.state.operations_generated;
-                        self.state.operations_generated += 1;
-                        if number == 0 {
-                            cutoff = at + time_limit;
-                        }
-                        if self.kept_operations.contains(number) {
-                            runner.begin_operation(thread, at, invocation)?;
-                        } else {
-                            // Client threads take turns in round-robin order, so use up this thread's turn anyway. Later
-                            // operations then go to the same nodes as in the run that is being shrunk.
-                            runner.threads.dispatch(None);
-                        }
-                        continue;
+            let rng = &mut self.state.generator_rng;
+            let next_operation_at = match self.operations.next(runner, rng, cutoff) {
+                Next::Invoke {
+                    thread,
+                    at,
+                    invocation,
+                } => {
+                    let is_first_operation = self.state.operations_generated == 0;
+                    if is_first_operation {
+                        cutoff = at + time_limit;
                     }
-                    Next::Wait(until) => until,
-                    Next::Done => Some(cutoff),
-                };
+                    self.begin_or_skip_operation(runner, thread, at, invocation)?;
+                    continue;
+                }
+                Next::Wait(until) => until,
+                Next::Done => Some(cutoff),
+            };
             let next_event_at = earliest([next_fault_at, next_command_at, next_operation_at]);
-            // Like Maelstrom, end the phase early if nothing else is due before the time limit. Never end an
-            // interactive run early, because the user may still send a command. A run that has neither client traffic
-            // nor attacks by the adversary also continues until the time limit.
-            if next_operation_at.is_some_and(|at| at >= cutoff)
-                && next_event_at.is_some_and(|at| at >= cutoff)
-                && (self.has_traffic || self.faults.attacks.count > 0)
-                && !self.is_interactive
-            {
+            // Like Maelstrom, end the phase early if nothing else is due before the time limit.
+            let is_nothing_due = next_operation_at.is_some_and(|at| at >= cutoff)
+                && next_event_at.is_some_and(|at| at >= cutoff);
+            if is_nothing_due && self.may_end_early() {
                 break;
             }
             runner.observers.notify(Event::Progress {
@@ -184,6 +170,32 @@ impl Load<'_> {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Begins an operation that the generator has produced, unless shrinking has removed it.
+    fn begin_or_skip_operation(
+        &mut self,
+        runner: &mut Runner<'_>,
+        thread: usize,
+        at: Duration,
+        invocation: Invocation,
+    ) -> Result<()> {
+        let number = self.state.operations_generated;
+        self.state.operations_generated += 1;
+        if self.kept_operations.contains(number) {
+            return runner.begin_operation(thread, at, invocation);
+        }
+        // Client threads take turns in round-robin order, so use up this thread's turn anyway.
+        // Later operations then go to the same nodes as in the run that is being shrunk.
+        runner.threads.dispatch(None);
+        Ok(())
+    }
+
+    /// Returns whether the phase may end before its time limit. An interactive run may not, because
+    /// the user can still send a command. Neither may a run without client traffic or attacks.
+    fn may_end_early(&self) -> bool {
+        let has_requests = self.has_traffic || self.faults.attacks.count > 0;
+        has_requests && !self.is_interactive
     }
 
     /// Waits for the next event. In an interactive run, Ctrl-C ends only this phase.

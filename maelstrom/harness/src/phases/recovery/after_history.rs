@@ -56,40 +56,52 @@ impl RecoveryCheck<'_, '_> {
     pub(super) async fn await_recovery_from_run(&mut self, outcome: &Outcome) -> Result<()> {
         let when = self.after_the_run();
         let last_success = self.history.clients().rfind(|op| op.kind == Kind::Ok);
-        let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
+        let last_event_at = last_success.map(|op| op.time).max(self.last_fault_end);
         let healed_at = if self.model.has_final_reads() {
             self.earlier.healed_at
         } else {
             None
         };
-        let period = RecoveryPeriod::new(healed_at.or(last_event).unwrap_or_default(), when);
+        let period = RecoveryPeriod::new(healed_at.or(last_event_at).unwrap_or_default(), when);
 
         let mut queries = self.queries(0)?;
         if healed_at.is_some() {
             self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
-                let reason = "the final reads lack values, which the verdict shows";
-                if !self.is_patient {
-                    self.stop_unless_history_is_valid(reason)?;
-                }
-                self.report_long_wait();
-                if !self.has_stale_reads(outcome) {
-                    return self.await_late_values(&period, queries).await;
-                }
-                // The final reads were stale, so the missing values may have been replicated in time. Read them again,
-                // and add a warning only if they never appear.
-                let wait_outcome = self.await_complete_answers(queries).await?;
-                if !matches!(wait_outcome, WaitOutcome::Succeeded(_)) {
-                    self.record_wait_outcome(&period, wait_outcome);
-                    return Ok(());
-                }
-                self.stop_unless_history_is_valid(reason)?;
-                queries = Vec::new();
+                return self
+                    .await_values_missed_by_final_reads(&period, queries, outcome)
+                    .await;
             }
         } else if has_warning(outcome, WarningKind::UnreadableWrites) && !queries.is_empty() {
             return self.await_late_values(&period, queries).await;
         }
         self.await_recovery(&period, queries).await
+    }
+
+    /// Waits for the values that the final reads missed, and then for the cluster to recover.
+    async fn await_values_missed_by_final_reads(
+        &mut self,
+        period: &RecoveryPeriod,
+        queries: Vec<Box<dyn Query>>,
+        outcome: &Outcome,
+    ) -> Result<()> {
+        let reason = "the final reads lack values, which the verdict shows";
+        if !self.is_patient {
+            self.stop_unless_history_is_valid(reason)?;
+        }
+        self.report_long_wait();
+        if !self.has_stale_reads(outcome) {
+            return self.await_late_values(period, queries).await;
+        }
+        // The final reads were stale, so the missing values may have been replicated in time. Read
+        // them again, and add a warning only if they never appear.
+        let wait_outcome = self.await_complete_answers(queries).await?;
+        if !matches!(wait_outcome, WaitOutcome::Succeeded(_)) {
+            self.record_wait_outcome(period, wait_outcome);
+            return Ok(());
+        }
+        self.stop_unless_history_is_valid(reason)?;
+        self.await_recovery(period, Vec::new()).await
     }
 
     /// Gives the queries the results of the run's final reads, so that the check need not read the same values again.

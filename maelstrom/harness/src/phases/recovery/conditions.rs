@@ -57,14 +57,22 @@ impl RecoveryCheck<'_, '_> {
             .await?
             .map_or_else(WaitOutcome::Failed, WaitOutcome::Succeeded);
         // Full service returns with the later of the two waits.
-        if let Some(last_outcome) = [write_outcome, read_outcome]
-            .into_iter()
-            .find(is_informative)
-            && !self.record_wait_outcome(period, last_outcome)
-        {
-            return Ok(());
+        let latest_first = [write_outcome, read_outcome];
+        if let Some(last_outcome) = latest_first.into_iter().find(is_informative) {
+            let has_succeeded = self.record_wait_outcome(period, last_outcome);
+            if !has_succeeded {
+                return Ok(());
+            }
         }
+        self.await_new_writes_readable(period, first_new_key).await
+    }
 
+    /// Waits for the third condition: every node can read the writes from `first_new_key` on.
+    async fn await_new_writes_readable(
+        &mut self,
+        period: &RecoveryPeriod,
+        first_new_key: u64,
+    ) -> Result<()> {
         let mut queries = self.queries(first_new_key)?;
         let is_replicated = self.nodes.len() > 1;
         // A single node has nothing to replicate, but it must still show that each kind of request works.

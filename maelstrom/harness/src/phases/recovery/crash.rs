@@ -1,4 +1,5 @@
-//! Aims one more crash at a workload's dependent writes, such as kafka's committed offsets.
+//! Crashes nodes once more, to test the durability of a workload's dependent writes, such as
+//! kafka's committed offsets.
 //!
 //! The adversary cannot test those writes. The history does not show their reads, and the final reads make them again.
 

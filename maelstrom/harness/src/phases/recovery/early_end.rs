@@ -13,7 +13,7 @@ use crate::phases::Storm;
 use crate::trace::Symptom;
 use crate::warning::{WarningKind, Warnings};
 
-/// A reason of the check's own to end early.
+/// A reason why the check itself decides to end early.
 #[derive(Debug)]
 pub(super) enum EarlyEnd {
     /// The run has already failed, and the check would add nothing. The string gives the reason.
@@ -40,8 +40,8 @@ impl fmt::Display for EarlyEnd {
 impl std::error::Error for EarlyEnd {}
 
 impl RecoveryCheck<'_, '_> {
-    /// Ends the check because the checkers explain a problem better. If they see none, the check must continue. So it
-    /// must once it has found late writes, which may excuse the verdict.
+    /// Ends the check if the history is not valid, because the checkers explain the problem better.
+    /// The check always continues once it has found late writes, which may excuse the verdict.
     pub(super) fn stop_unless_history_is_valid(&self, reason: &'static str) -> Result<()> {
         let is_valid = || {
             let workload = &*self.plan.workload;
@@ -57,15 +57,14 @@ impl RecoveryCheck<'_, '_> {
 
     /// Withdraws a stall in which requests failed, if the nodes did reply and the replies broke the protocol.
     pub(super) fn blame_unusable_replies(&mut self) -> Result<()> {
-        let stall = self.record.stall.as_ref();
-        let Some(proof) = stall
-            .filter(|stall| stall.symptom == Symptom::FailedRequests)
-            .and_then(|stall| {
-                self.runner
-                    .replies
-                    .unusable_since(Duration::from_micros(stall.since_us))
-            })
-        else {
+        let Some(stall) = &self.record.stall else {
+            return Ok(());
+        };
+        if stall.symptom != Symptom::FailedRequests {
+            return Ok(());
+        }
+        let stalled_since = Duration::from_micros(stall.since_us);
+        let Some(proof) = self.runner.replies.unusable_since(stalled_since) else {
             return Ok(());
         };
         self.record.stall = None;

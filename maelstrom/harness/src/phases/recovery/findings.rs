@@ -41,7 +41,10 @@ impl RecoveryCheck<'_, '_> {
                 self.report(WarningKind::UnfinishedCheck, 1, &text);
                 false
             }
-            WaitOutcome::Failed(Stalled(stall_time, failure)) => {
+            WaitOutcome::Failed(Stalled {
+                stall_time,
+                failure,
+            }) => {
                 self.report_stall(stall_time, &failure, &period.when);
                 false
             }
@@ -113,9 +116,8 @@ impl RecoveryCheck<'_, '_> {
     pub(super) fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
         self.warnings.add_many(kind, None, count, text);
         self.is_unfinished |= kind.leaves_doubt();
-        if let Some(status) = kind
-            .recovery_status()
-            .filter(|status| *status > self.recovery.status)
+        if let Some(status) = kind.recovery_status()
+            && status > self.recovery.status
         {
             self.recovery.status = status;
             self.recovery.evidence = Some(text.to_owned());

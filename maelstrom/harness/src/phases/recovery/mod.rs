@@ -41,7 +41,7 @@ mod writes;
 use std::cell::{OnceCell, RefCell};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 
 use super::heal::RECOVERY_PERIOD;
 use super::load::Commands;
@@ -169,10 +169,7 @@ pub(super) async fn run(
         .and_then(|()| check.blame_unusable_replies());
     if let Err(error) = &result {
         check.report_early_end(error);
-    } else if check.recovery.status <= RecoveryStatus::Slow
-        && !check.has_seen_cluster_work
-        && !check.is_unfinished
-    {
+    } else if check.has_ended_without_finding() {
         check.report(
             WarningKind::UnfinishedCheck,
             1,
@@ -192,10 +189,13 @@ pub(super) async fn run(
         // A cluster that never recovered was not merely slow.
         warnings.retain(|warning| warning.kind != WarningKind::SlowRecovery);
     }
-    let result = result.and_then(|()| {
-        let doubt = warnings.iter().find(|warning| warning.kind.leaves_doubt());
-        doubt.map_or(Ok(()), |doubt| Err(anyhow!("{doubt}")))
-    });
+    // A check that ended early or left a doubt has a reason instead of a result.
+    let doubt = warnings.iter().find(|warning| warning.kind.leaves_doubt());
+    outcome.recovery = match (result, doubt) {
+        (Err(error), _) => Err(format!("{error:#}")),
+        (Ok(()), Some(doubt)) => Err(doubt.to_string()),
+        (Ok(()), None) => Ok(recovery),
+    };
     outcome.recovery_record = record;
     if has_seen_cluster_work || has_late_writes {
         outcome
@@ -203,10 +203,6 @@ pub(super) async fn run(
             .retain(|warning| warning.kind.weight() != Weight::Suspicion);
     }
     outcome.warnings.extend(warnings);
-    // If the check ended early, for example after an interruption or a crash, store the reason instead of a result.
-    outcome.recovery = result
-        .map(|()| recovery)
-        .map_err(|error| format!("{error:#}"));
 }
 
 impl<'h, 'a> RecoveryCheck<'h, 'a> {
@@ -220,9 +216,11 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         let history = &outcome.history;
         let settings = &plan.settings;
         // Only a full wait can confirm a suspicion.
-        let is_patient = plan.is_patient
-            || !runner.host.is_real_time()
-            || (outcome.warnings.iter()).any(|warning| warning.kind.weight() == Weight::Suspicion);
+        let has_suspicion = outcome
+            .warnings
+            .iter()
+            .any(|warning| warning.kind.weight() == Weight::Suspicion);
+        let is_patient = plan.is_patient || !runner.host.is_real_time() || has_suspicion;
         let stall_timeout = if is_patient {
             STALL_TIMEOUT
         } else {
@@ -291,14 +289,20 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
     /// Ends the faults of the run, and releases the messages that its schedule holds.
     fn heal(&mut self, nemesis: &mut Nemesis) -> Result<()> {
         let now = self.runner.now();
-        let commands = self.earlier.commands;
-        if commands.is_some_and(|commands| commands.release_messages(self.runner)) {
-            self.last_fault_end = Some(now);
+        if let Some(commands) = self.earlier.commands {
+            let had_held_messages = commands.release_messages(self.runner);
+            if had_held_messages {
+                self.last_fault_end = Some(now);
+            }
         }
         let mut longest_fault = Duration::ZERO;
         for fault in fault_intervals(self.history) {
             // A fault that the history does not repair lasts until now, which can be long after its last entry.
-            let end = fault.repair.map_or(now, |_| fault.to);
+            let end = if fault.repair.is_some() {
+                fault.to
+            } else {
+                now
+            };
             self.last_fault_end = self.last_fault_end.max(Some(end));
             longest_fault = longest_fault.max(end.saturating_sub(fault.from));
         }
@@ -307,7 +311,10 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
 
         let held_partition = self.earlier.held_partition;
         self.runner.update_faults(|cx| {
-            let mut records = Vec::from_iter(held_partition.map(|id| end_partition(id, cx)));
+            let mut records = Vec::new();
+            if let Some(partition) = held_partition {
+                records.push(end_partition(partition, cx));
+            }
             records.extend(nemesis.heal(cx));
             records
         })
@@ -342,6 +349,14 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         self.inject_outages().await
     }
 
+    /// Returns whether the check has neither seen the cluster work nor reported why it did not.
+    fn has_ended_without_finding(&self) -> bool {
+        self.recovery.status <= RecoveryStatus::Slow
+            && !self.has_seen_cluster_work
+            && !self.is_unfinished
+    }
+
+    /// Returns the phrase that warnings use for the time after the run.
     fn after_the_run(&self) -> &'static str {
         match self.last_fault_end {
             Some(_) => "after the faults ended",

@@ -8,13 +8,13 @@
 //! Outages need simulation. Every fourth seed of a swarm with faults has one. So does one seed of each official test
 //! with partitions, whose outage is a partition of 10 s.
 //!
-//! | outage | what happens | needs the fault |
-//! |---|---|---|
-//! | lag | Round trips between nodes take 1.2 s longer, during 20 writes and for 10 s afterwards. | any |
-//! | partition | A minority is cut off, in both directions or in one, for at least 2 s or 30 s. | `partition` or `adversary` |
-//! | busy partition | A minority without the busiest node is cut off for 30 s, while clients write to every node up to four times a second. It is the outage of seed 3, and of every 16th seed after it. | `partition` or `adversary` |
-//! | each minority | After the first outage, the largest minority of consecutive nodes is cut off, starting at each node in turn, so every node is needed for a quorum. It applies to workloads that may have a leader. | `partition` or `adversary` |
-//! | restart | The largest minority restarts at once, and must get its values back without a new write. | `kill` |
+//! [`Outage`] describes each kind. These are the ones that a swarm samples:
+//!
+//! - Any fault enables a lag, in which round trips take 1.2 s longer.
+//! - The fault `kill` enables a restart.
+//! - The faults `partition` and `adversary` enable a partition of at least 2 s or 30 s, in one or
+//!   both directions. Seed 3 and every 16th seed after it get a busy partition of 30 s instead.
+//!   If the workload may have a leader, each minority is cut off in turn after the first outage.
 //!
 //! With `partition`, `adversary` or `kill`, a minority is finally killed for good. During a partition and after that
 //! kill, Eddy measures the **failover time**: how long the majority takes to accept writes. If it does not within 20 s,
@@ -57,11 +57,14 @@ const LAG_WRITE_COUNT: usize = 20;
 /// How long nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// A *swarm test* consists of many short runs, each configured by its seed. Outages make a run up to twice as long, so
-/// only every *n*th seed gets them. This constant is *n*.
+/// A *swarm test* consists of many short runs, each configured by its seed. Outages make a run up
+/// to twice as long, so only one in this many seeds gets them.
 const OUTAGE_SEED_INTERVAL: u64 = 4;
 
-/// Every *n*th seed, starting with the first that has outages, gets an [`Outage::BusyPartition`]. This constant is *n*.
+/// The lowest seed that has outages.
+const FIRST_OUTAGE_SEED: u64 = OUTAGE_SEED_INTERVAL - 1;
+
+/// One in this many seeds gets an [`Outage::BusyPartition`], starting with `FIRST_OUTAGE_SEED`.
 const BUSY_PARTITION_SEED_INTERVAL: u64 = 16;
 
 /// A partition of this length outlasts most retry limits.
@@ -73,6 +76,9 @@ const PARTITION_DURATIONS: [Duration; 3] = [
     Duration::from_secs(2),
     LONG_PARTITION,
 ];
+
+/// Partitions and restarts are sampled this many times as often as each of the other outages.
+const COMMON_OUTAGE_WEIGHT: usize = 3;
 
 /// A fault that is injected into an idle cluster after the main part of a run.
 ///
@@ -111,40 +117,44 @@ impl Outage {
     /// `survives_partitions` and `survives_kills` say which faults the nodes are expected to survive. Either flag
     /// enables [`Outage::Crash`], because a permanent crash looks like a partition to the remaining nodes.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
-        if seed.0 % OUTAGE_SEED_INTERVAL != OUTAGE_SEED_INTERVAL - 1 {
+        let Seed(number) = seed;
+        if number % OUTAGE_SEED_INTERVAL != FIRST_OUTAGE_SEED {
             return Vec::new();
         }
-        let mut rng = seed.stream("outages");
-        if survives_partitions && seed.0 % BUSY_PARTITION_SEED_INTERVAL == OUTAGE_SEED_INTERVAL - 1
-        {
-            return vec![
-                Outage::BusyPartition(LONG_PARTITION),
-                Outage::EachMinority,
-                Outage::Crash,
-            ];
+        let is_busy_seed = number % BUSY_PARTITION_SEED_INTERVAL == FIRST_OUTAGE_SEED;
+        let first_outage = if survives_partitions && is_busy_seed {
+            Outage::BusyPartition(LONG_PARTITION)
+        } else {
+            Outage::sample_first(seed, survives_partitions, survives_kills)
+        };
+        let mut outages = vec![first_outage];
+        if survives_partitions {
+            outages.push(Outage::EachMinority);
         }
+        if survives_partitions || survives_kills {
+            outages.push(Outage::Crash);
+        }
+        outages
+    }
+
+    /// Samples a lag, a partition or a restart, whichever the nodes are expected to survive.
+    fn sample_first(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Outage {
+        let mut rng = seed.stream("outages");
         let partition_duration = *PARTITION_DURATIONS
             .choose(&mut rng)
             .expect("there are partition durations");
         let mut choices = vec![Outage::Lag];
         if survives_partitions {
-            choices.extend([Outage::Partition(partition_duration); 3]);
+            choices.extend([Outage::Partition(partition_duration); COMMON_OUTAGE_WEIGHT]);
             choices.extend([
                 Outage::Deaf(partition_duration),
                 Outage::Mute(partition_duration),
             ]);
         }
         if survives_kills {
-            choices.extend([Outage::Restart; 3]);
+            choices.extend([Outage::Restart; COMMON_OUTAGE_WEIGHT]);
         }
-        let first_outage = *choices.choose(&mut rng).expect("a lag is always possible");
-        let crash = (survives_partitions || survives_kills).then_some(Outage::Crash);
-        let each_minority = survives_partitions.then_some(Outage::EachMinority);
-        [first_outage]
-            .into_iter()
-            .chain(each_minority)
-            .chain(crash)
-            .collect()
+        *choices.choose(&mut rng).expect("a lag is always possible")
     }
 
     /// Puts [`Outage::EachMinority`] first, unless the list already has it.
@@ -221,8 +231,7 @@ impl RecoveryCheck<'_, '_> {
     }
 
     async fn inject(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
-        let description = outage.describe(&self.names_of(minority));
-        self.begin_phase("outage", &format!("in which {description}"));
+        self.begin_outage_phase(outage, minority);
         match outage {
             Outage::Partition(duration)
             | Outage::BusyPartition(duration)
@@ -241,6 +250,24 @@ impl RecoveryCheck<'_, '_> {
         }
     }
 
+    fn begin_outage_phase(&mut self, outage: Outage, minority: &[usize]) {
+        let description = outage.describe(&self.names_of(minority));
+        self.begin_phase("outage", &format!("in which {description}"));
+    }
+
+    /// Begins the recovery phase after an outage, and waits for the cluster to recover. The nodes
+    /// must return the writes to `first_key` and all later keys.
+    async fn await_recovery_from_outage(
+        &mut self,
+        period: RecoveryPeriod,
+        first_key: u64,
+    ) -> Result<()> {
+        self.begin_phase("recovery", &period.when);
+        let queries = self.queries(first_key)?;
+        self.await_recovery(&period, queries).await
+    }
+
+    /// Injects [`Outage::EachMinority`]. Stops at the first failover or recovery that fails.
     async fn cut_off_each_minority(&mut self) -> Result<()> {
         let node_count = self.nodes.len();
         if !self.model.allows_redirects() || node_count < 3 {
@@ -252,7 +279,9 @@ impl RecoveryCheck<'_, '_> {
             let minority = self.consecutive_nodes(first_node, (node_count - 1) / 2);
             self.inject(Outage::EachMinority, &minority).await?;
             let last_failover = self.recovery.failovers.last();
-            if !self.is_healthy() || last_failover.is_some_and(|failover| failover.time.is_none()) {
+            let has_failover_timed_out =
+                last_failover.is_some_and(|failover| failover.time.is_none());
+            if !self.is_healthy() || has_failover_timed_out {
                 break;
             }
         }
@@ -264,24 +293,21 @@ impl RecoveryCheck<'_, '_> {
     pub(super) async fn hold_last_partition(&mut self) -> Result<()> {
         let is_deliberate =
             self.earlier.held_partition.is_some() || self.earlier.commands.is_some();
-        if !(is_deliberate || self.plan.requires_failover)
-            || !self.model.allows_redirects()
-            || self.runner.host.is_real_time()
-        {
+        let should_hold = is_deliberate || self.plan.requires_failover;
+        if !should_hold || !self.model.allows_redirects() || self.runner.host.is_real_time() {
             return Ok(());
         }
-        let Some(minority) = self.cut_off_minority() else {
+        let Some(minority) = self.find_isolated_minority() else {
             return Ok(());
         };
         let outage = Outage::Partition(Duration::ZERO);
-        let description = outage.describe(&self.names_of(&minority));
-        self.begin_phase("outage", &format!("in which {description}"));
+        self.begin_outage_phase(outage, &minority);
         self.await_failover(outage, &minority).await
     }
 
     /// Returns the nodes that are cut off from all others in both directions at the end of the history. Returns `None`
     /// unless those others are a fully connected majority, without any other fault.
-    fn cut_off_minority(&self) -> Option<Vec<usize>> {
+    fn find_isolated_minority(&self) -> Option<Vec<usize>> {
         let mut faults = fault_intervals(self.history);
         faults.retain(|fault| fault.repair.is_none() && fault.name != Adversary::NAME);
         if faults.is_empty() || faults.iter().any(|fault| fault.blocked.is_empty()) {
@@ -289,23 +315,30 @@ impl RecoveryCheck<'_, '_> {
         }
         let names = self.node_names();
         let is_blocked = |to: usize, from: usize| {
-            let mut senders = faults
+            faults
                 .iter()
-                .filter_map(|fault| fault.blocked.get(&names[to]));
-            senders.any(|senders| senders.contains(&names[from]))
+                .filter_map(|fault| fault.blocked.get(&names[to]))
+                .any(|senders| senders.contains(&names[from]))
         };
-        self.nodes.iter().find_map(|&member| {
+        // Any member of the majority reveals the split, so try each node as that member.
+        for &member in &self.nodes {
             let (minority, majority): (Vec<usize>, Vec<usize>) = self
                 .nodes
                 .iter()
                 .partition(|node| is_blocked(member, **node));
-            let is_cleanly_split = majority.iter().all(|&a| {
-                self.nodes
-                    .iter()
-                    .all(|&b| [is_blocked(a, b), is_blocked(b, a)] == [minority.contains(&b); 2])
-            });
-            (is_cleanly_split && (1..majority.len()).contains(&minority.len())).then_some(minority)
-        })
+            let is_cut_off_from_exactly_the_minority = |&node: &usize| {
+                self.nodes.iter().all(|&peer| {
+                    let should_be_blocked = minority.contains(&peer);
+                    is_blocked(node, peer) == should_be_blocked
+                        && is_blocked(peer, node) == should_be_blocked
+                })
+            };
+            let is_true_minority = !minority.is_empty() && minority.len() < majority.len();
+            if is_true_minority && majority.iter().all(is_cut_off_from_exactly_the_minority) {
+                return Some(minority);
+            }
+        }
+        None
     }
 
     /// Chooses the nodes that an outage affects. Most programs use nodes *i* + 1, *i* + 2, and so on as the backups of
@@ -330,6 +363,7 @@ impl RecoveryCheck<'_, '_> {
         self.consecutive_nodes(first_node, size)
     }
 
+    /// Returns `size` consecutive nodes, wrapping around after the last node. The list is sorted.
     fn consecutive_nodes(&self, first_node: usize, size: usize) -> Vec<usize> {
         let mut minority: Vec<usize> = (first_node..first_node + size)
             .map(|node| node % self.nodes.len())
@@ -339,10 +373,14 @@ impl RecoveryCheck<'_, '_> {
     }
 
     pub(super) fn other_nodes(&self, minority: &[usize]) -> Vec<usize> {
-        let nodes = self.nodes.iter().copied();
-        nodes.filter(|node| !minority.contains(node)).collect()
+        self.nodes
+            .iter()
+            .copied()
+            .filter(|node| !minority.contains(node))
+            .collect()
     }
 
+    /// Cuts off `minority` for at least `partition_duration`, and then waits for the recovery.
     async fn inject_partition(
         &mut self,
         outage: Outage,
@@ -358,19 +396,18 @@ impl RecoveryCheck<'_, '_> {
         if self.record.stall.is_some() {
             return Ok(());
         }
-        while matches!(outage, Outage::BusyPartition(_))
-            && self.runner.now() < started_at + partition_duration
-        {
-            self.write_and_pause(&self.nodes.clone()).await?;
+        let earliest_end = started_at + partition_duration;
+        if matches!(outage, Outage::BusyPartition(_)) {
+            while self.runner.now() < earliest_end {
+                self.write_and_pause(&self.nodes.clone()).await?;
+            }
         }
         // Write on both sides of the partition. If a side accepts the write, it then has a value that the other side
         // lacks.
         let mut wait = self.begin_wait(self.stall_timeout);
         self.write_to_new_key(&self.nodes.clone(), &mut wait)
             .await?;
-        self.runner
-            .idle_until(started_at + partition_duration)
-            .await?;
+        self.runner.idle_until(earliest_end).await?;
         self.runner.update_faults(|cx| vec![partition.stop(cx)])?;
         let now = self.runner.now();
         // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
@@ -384,12 +421,8 @@ impl RecoveryCheck<'_, '_> {
             "after a partition in which {} for {length}",
             outage.describe(&self.names_of(minority))
         );
-        self.begin_phase("recovery", &when_phrase);
-        self.await_recovery(
-            &RecoveryPeriod::new(now, when_phrase),
-            self.queries(first_key)?,
-        )
-        .await
+        let period = RecoveryPeriod::new(now, when_phrase);
+        self.await_recovery_from_outage(period, first_key).await
     }
 
     /// Waits until the majority accepts writes, and records how long that took. Adds a warning if the majority never
@@ -400,31 +433,41 @@ impl RecoveryCheck<'_, '_> {
         if majority.len() <= minority.len() {
             return Ok(());
         }
-        let minority = self.names_of(minority);
-        let failover_time = match self
+        let minority_names = self.names_of(minority);
+        let write_outcome = self
             .await_accepted_writes(&majority, FAILOVER_TIMEOUT)
-            .await?
-        {
+            .await?;
+        let failover_time = match write_outcome {
             Ok(timing) => Some(timing.round_started_at + timing.duration - started_at),
-            Err(Stalled(stall_time, failure)) => {
-                let when_phrase = format!("while {}", outage.describe(&minority));
-                // Even a correct Raft stops if its leader can send but not receive, unless it has CheckQuorum.
-                let is_one_way = matches!(outage, Outage::Deaf(_) | Outage::Mute(_));
-                if self.plan.requires_failover && !is_one_way {
-                    self.report_stall(stall_time, &failure, &when_phrase);
-                } else {
-                    let warning = failure.describe(stall_time, &when_phrase, self.node_names());
-                    self.report(WarningKind::UnavailableMajority, 1, &warning.first);
-                }
+            Err(stalled) => {
+                self.report_failed_failover(outage, &minority_names, stalled);
                 None
             }
         };
         self.recovery.failovers.push(Failover {
             outage,
-            minority,
+            minority: minority_names,
             time: failover_time,
         });
         Ok(())
+    }
+
+    /// Reports a majority that accepted no write. That is a stall only if failover is required.
+    fn report_failed_failover(&mut self, outage: Outage, minority: &[String], stalled: Stalled) {
+        let Stalled {
+            stall_time,
+            failure,
+        } = stalled;
+        let when_phrase = format!("while {}", outage.describe(minority));
+        // Even a correct Raft stops if its leader can send but not receive, unless it has
+        // CheckQuorum.
+        let is_one_way = matches!(outage, Outage::Deaf(_) | Outage::Mute(_));
+        if self.plan.requires_failover && !is_one_way {
+            self.report_stall(stall_time, &failure, &when_phrase);
+        } else {
+            let warning = failure.describe(stall_time, &when_phrase, self.node_names());
+            self.report(WarningKind::UnavailableMajority, 1, &warning.first);
+        }
     }
 
     /// Sends one round of writes, and returns when the next round is due.
@@ -451,6 +494,17 @@ impl RecoveryCheck<'_, '_> {
 
         let now = self.runner.now();
         let description = Outage::Lag.describe(&[]);
+        self.report_endless_retries(now, &description);
+        let when_phrase = format!(
+            "after {} s in which {description}",
+            (now - started_at).as_secs()
+        );
+        let period = RecoveryPeriod::new(now, when_phrase);
+        self.await_recovery_from_outage(period, first_key).await
+    }
+
+    /// Warns if the lag provoked retries that never stop, unless the run already has that warning.
+    fn report_endless_retries(&mut self, now: Duration, lag_description: &str) {
         let fault_counts = self.runner.net.faults().borrow().counts();
         let workload = &*self.plan.workload;
         let settings = &self.plan.settings;
@@ -462,19 +516,9 @@ impl RecoveryCheck<'_, '_> {
         if !self.had_endless_retries
             && let Some(retry) = retry
         {
-            let text = format!("while {description} after the run, {}", retry.first);
+            let text = format!("while {lag_description} after the run, {}", retry.first);
             self.report(WarningKind::EndlessRetry, retry.count, &text);
         }
-        let when_phrase = format!(
-            "after {} s in which {description}",
-            (now - started_at).as_secs()
-        );
-        self.begin_phase("recovery", &when_phrase);
-        self.await_recovery(
-            &RecoveryPeriod::new(now, when_phrase),
-            self.queries(first_key)?,
-        )
-        .await
     }
 
     async fn inject_restart(&mut self, minority: &[usize]) -> Result<()> {

@@ -10,7 +10,7 @@ use anyhow::Result;
 
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
-use super::wait::{Failure, RequestResult, Stalled, SuccessTiming, Wait, WaitOutcome};
+use super::wait::{Dispatch, Failure, RequestResult, Stalled, SuccessTiming, Wait, WaitOutcome};
 use crate::warning::{Warning, WarningKind};
 use crate::workload::read_back::Query;
 
@@ -118,7 +118,10 @@ impl RecoveryCheck<'_, '_> {
             }
             if let Some(stall_time) = wait.stalled_for(now) {
                 let failure = self.diagnose_failure(states, &wait, now - stall_time)?;
-                return Ok(WaitOutcome::Failed(Stalled(stall_time, failure)));
+                return Ok(WaitOutcome::Failed(Stalled {
+                    stall_time,
+                    failure,
+                }));
             }
             if wait.exhausted_after(now).is_some() {
                 return Ok(WaitOutcome::Unfinished);
@@ -138,19 +141,19 @@ impl RecoveryCheck<'_, '_> {
         let requests = pending
             .map(|node| (node, state.query.request(node)))
             .collect();
-        let is_sequential = self.model.reads_can_abort_each_other();
-        let results = self.send_requests(wait, requests, is_sequential).await?;
+        let dispatch = Dispatch::sequential_if(self.model.reads_can_abort_each_other());
+        let results = self.send_requests(wait, requests, dispatch).await?;
         let duration = results.iter().map(|result| result.duration).max();
         for result in results {
             if state.observe(result, wait)? {
                 wait.record_progress(self.runner.now());
             }
         }
-        if state
+        let has_malformed_reply = state
             .failed_requests
             .values()
-            .any(|result| result.reply.is_some() && !result.is_error())
-        {
+            .any(RequestResult::is_non_error_reply);
+        if has_malformed_reply {
             self.stop_unless_history_is_valid("a node sent a malformed reply")?;
         }
         Ok(duration.unwrap_or_default())
@@ -186,11 +189,11 @@ impl RecoveryCheck<'_, '_> {
             if !failures.is_empty() {
                 return Ok(wait.failure(&failures, since));
             }
-            discrepancies.extend(
-                lagging_node.and_then(|&node| {
-                    Some((node, state.query.discrepancy(node, self.node_names())?))
-                }),
-            );
+            if let Some(&node) = lagging_node
+                && let Some(discrepancy) = state.query.discrepancy(node, self.node_names())
+            {
+                discrepancies.push((node, discrepancy));
+            }
         }
         let count = discrepancies
             .iter()

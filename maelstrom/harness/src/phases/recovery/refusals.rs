@@ -26,6 +26,7 @@ use anyhow::Result;
 
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
+use super::wait::Dispatch;
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;
@@ -47,6 +48,9 @@ const MIN_REQUESTS: u64 = 8;
 /// check warns if the sum is below 0.5. In a sharded cluster the sum varies randomly, but with this many requests, 0.5
 /// is three standard deviations below 1.
 const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
+
+/// If nodes may redirect clients, their success rates must add up to at least this.
+const MIN_SUCCESS_RATE_SUM: f64 = 0.5;
 
 /// Refusals are reported only if the examined part of the history is at least this long. The purpose is to exempt swarm
 /// tests, which consist of many short, randomized runs. Their request rates and latencies can force even a correct node
@@ -91,6 +95,10 @@ struct RequestCounts {
 }
 
 impl RequestCounts {
+    fn is_mostly_failing(self) -> bool {
+        self.total >= MIN_REQUESTS && 2 * self.failed > self.total
+    }
+
     /// Returns the fraction of requests that were served, or 0 if there were no requests.
     fn success_rate(self) -> f64 {
         (self.total - self.failed) as f64 / self.total.max(1) as f64
@@ -99,11 +107,13 @@ impl RequestCounts {
 
 /// Counts of failed and total requests, by node and operation type.
 #[derive(Default)]
-struct Tally(BTreeMap<(usize, String), RequestCounts>);
+struct Tally {
+    counts: BTreeMap<(usize, String), RequestCounts>,
+}
 
 impl Tally {
     fn add(&mut self, node: usize, function: &str, is_served: bool) {
-        let request_counts = self.0.entry((node, function.to_owned())).or_default();
+        let request_counts = self.counts.entry((node, function.to_owned())).or_default();
         request_counts.failed += u64::from(!is_served);
         request_counts.total += 1;
     }
@@ -111,41 +121,51 @@ impl Tally {
     /// Returns the failures if their rate is too high. `model` is the kind of data that the
     /// workload stores, such as a set or a counter.
     fn excess_failures(&self, model: DataModel, node_names: &[String]) -> Option<Refusals> {
-        if !model.allows_redirects() {
-            let is_mostly_failing = |request_counts: &RequestCounts| {
-                request_counts.total >= MIN_REQUESTS
-                    && 2 * request_counts.failed > request_counts.total
-            };
-            let ((node, function), request_counts) = self
-                .0
-                .iter()
-                .find(|(_, request_counts)| is_mostly_failing(request_counts))?;
-            let text = format!(
-                "{} refused or ignored {} of {} {function} requests",
-                node_names[*node], request_counts.failed, request_counts.total
-            );
-            let nodes = vec![*node];
-            return Some(Refusals { nodes, text });
+        if model.allows_redirects() {
+            self.cluster_refusals(node_names.len())
+        } else {
+            self.node_refusals(node_names)
         }
+    }
+
+    /// Returns the first node that failed most of its requests of one kind.
+    fn node_refusals(&self, node_names: &[String]) -> Option<Refusals> {
+        let ((node, function), RequestCounts { failed, total }) = self
+            .counts
+            .iter()
+            .find(|(_, counts)| counts.is_mostly_failing())?;
+        let name = &node_names[*node];
+        Some(Refusals {
+            nodes: vec![*node],
+            text: format!("{name} refused or ignored {failed} of {total} {function} requests"),
+        })
+    }
+
+    /// Returns all nodes if they failed more requests than redirects can explain.
+    fn cluster_refusals(&self, node_count: usize) -> Option<Refusals> {
         // Clients do not follow redirects. In a correct cluster with one leader, or with one owner per key, exactly one
         // node can serve each request. The per-node success rates therefore add up to 1. The overall success rate would
         // be misleading, because the `lin-kv` workload can send most requests to one node.
-        let success_rate_sum: f64 = (0..node_names.len())
+        let success_rate_sum: f64 = (0..node_count)
             .map(|node| self.counts_for(|index| index == node).success_rate())
             .sum();
         let RequestCounts { failed, total } = self.counts_for(|_| true);
-        (total >= MIN_REQUESTS * node_names.len() as u64 && success_rate_sum < 0.5).then(|| {
-            Refusals {
-                nodes: (0..node_names.len()).collect(),
-                text: format!("the cluster refused or ignored {failed} of {total} requests"),
-            }
+        let has_enough_requests = total >= MIN_REQUESTS * node_count as u64;
+        let is_mostly_failing = success_rate_sum < MIN_SUCCESS_RATE_SUM;
+        (has_enough_requests && is_mostly_failing).then(|| Refusals {
+            nodes: (0..node_count).collect(),
+            text: format!("the cluster refused or ignored {failed} of {total} requests"),
         })
     }
 
     /// Sums the counts of all nodes for which `includes_node` returns true.
     fn counts_for(&self, includes_node: impl Fn(usize) -> bool) -> RequestCounts {
         let mut sum = RequestCounts::default();
-        for (_, request_counts) in self.0.iter().filter(|((node, _), _)| includes_node(*node)) {
+        for (_, request_counts) in self
+            .counts
+            .iter()
+            .filter(|((node, _), _)| includes_node(*node))
+        {
             sum.failed += request_counts.failed;
             sum.total += request_counts.total;
         }
@@ -183,16 +203,20 @@ impl<'h> RecoveryCheck<'h, '_> {
             .map(|write| &write.f)
             .filter(|f| !idempotent.contains(f));
         let mut accepted_writes = vec![0; self.nodes.len()];
-        self.requests().any(|(node, invocation, completion)| {
+        for (node, invocation, completion) in self.requests() {
             if !is_served(completion) {
                 accepted_writes.fill(0);
             } else if write == Some(&invocation.f) {
                 accepted_writes[node] += 1;
             }
-            accepted_writes
+            if accepted_writes
                 .iter()
                 .all(|count| *count >= MIN_ACCEPTED_WRITES)
-        })
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Counts the requests in the history that were invoked at or after `from`, and whose completion satisfies
@@ -247,41 +271,53 @@ impl<'h> RecoveryCheck<'h, '_> {
         self.runner
             .idle_until(self.runner.now() + RECOVERY_PERIOD)
             .await?;
-        let nodes = self.nodes.clone();
         let mut tally = Tally::default();
         for _ in 0..IDLE_REQUESTS_PER_KIND {
-            let mut wait = self
-                .begin_wait(self.stall_timeout)
-                .with_request_timeout(RECOVERY_PERIOD);
-            // `write_to_new_key` picks one key, and sends a write for that key to each of the given nodes. If nodes may
-            // redirect clients, pass all nodes as one group, so that one of the writes reaches the key's owner.
-            // Otherwise, each node gets its own key.
-            let group_size = if self.model.allows_redirects() {
-                nodes.len()
-            } else {
-                1
-            };
-            for group in nodes.chunks(group_size) {
-                let round = self.write_to_new_key(group, &mut wait).await?;
-                for node in group {
-                    let is_served = round.accepting_nodes.contains(node);
-                    tally.add(*node, &round.request_type, is_served);
-                }
-            }
-            if !self.model.has_keys() {
-                let reader = Reader::of_probe(&self.plan.workload, &self.plan.settings, 0)
-                    .map_err(EarlyEnd::unsupported)?;
-                let reads = nodes.iter().map(|node| (*node, reader.request(*node)));
-                for result in self.send_requests(&mut wait, reads.collect(), true).await? {
-                    let is_served = result.reply.is_some() && !result.is_error();
-                    tally.add(result.node, &result.request_type, is_served);
-                }
-            }
+            self.send_idle_round(&mut tally).await?;
         }
         let refusals = tally.excess_failures(self.model, self.node_names());
         Ok(refusals.map(|mut refusals| {
             refusals.text += " after the run, sent one at a time and without any fault";
             refusals
         }))
+    }
+
+    /// Sends each node a write, and a read if the workload has no keys. Counts them in `tally`.
+    async fn send_idle_round(&mut self, tally: &mut Tally) -> Result<()> {
+        let nodes = self.nodes.clone();
+        let mut wait = self
+            .begin_wait(self.stall_timeout)
+            .with_request_timeout(RECOVERY_PERIOD);
+        // `write_to_new_key` picks one key, and sends a write for that key to each of the given
+        // nodes. If nodes may redirect clients, pass all nodes as one group, so that one of the
+        // writes reaches the key's owner. Otherwise, each node gets its own key.
+        let group_size = if self.model.allows_redirects() {
+            nodes.len()
+        } else {
+            1
+        };
+        for group in nodes.chunks(group_size) {
+            let round = self.write_to_new_key(group, &mut wait).await?;
+            for node in group {
+                let is_served = round.accepting_nodes.contains(node);
+                tally.add(*node, &round.request_type, is_served);
+            }
+        }
+        if !self.model.has_keys() {
+            let reader = Reader::of_probe(&self.plan.workload, &self.plan.settings, 0)
+                .map_err(EarlyEnd::unsupported)?;
+            let reads = nodes.iter().map(|node| (*node, reader.request(*node)));
+            let results = self
+                .send_requests(&mut wait, reads.collect(), Dispatch::Sequential)
+                .await?;
+            for result in results {
+                tally.add(
+                    result.node,
+                    &result.request_type,
+                    result.is_non_error_reply(),
+                );
+            }
+        }
+        Ok(())
     }
 }

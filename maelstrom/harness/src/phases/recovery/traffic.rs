@@ -71,6 +71,7 @@ impl TrafficCounts {
     /// Returns the node that has sent the most messages since the last call, and resets the per-node counts. That node
     /// is usually the leader, or the hub of a star topology.
     pub(super) fn take_busiest_node(&mut self) -> usize {
+        // `max_by_key` returns the last maximum, so reverse the order to prefer the lowest node.
         let nodes = (0..self.by_node.len()).rev();
         let busiest = nodes.max_by_key(|node| self.by_node[*node]);
         self.by_node.fill(0);
@@ -81,12 +82,12 @@ impl TrafficCounts {
     /// next, returns the rates of the first and the last window, in messages per second. Returns `None` otherwise, or
     /// if the last rate is below `MIN_REPORTED_RATE`.
     fn rates_if_growing(&self, start_secs: u64, window_secs: u64) -> Option<[u64; 2]> {
-        let counts =
+        let [first, middle, last] =
             [0, 1, 2].map(|window| self.count(start_secs + window * window_secs, window_secs));
-        let is_growing = counts
-            .windows(2)
-            .all(|pair| pair[1] as f64 >= MIN_GROWTH_FACTOR * pair[0] as f64);
-        let [first_rate, _, last_rate] = counts.map(|count| count / window_secs);
+        let has_grown = |before: u64, after: u64| after as f64 >= MIN_GROWTH_FACTOR * before as f64;
+        let is_growing = has_grown(first, middle) && has_grown(middle, last);
+        let first_rate = first / window_secs;
+        let last_rate = last / window_secs;
         (is_growing && last_rate >= MIN_REPORTED_RATE).then_some([first_rate, last_rate])
     }
 }

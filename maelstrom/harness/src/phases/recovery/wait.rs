@@ -83,6 +83,11 @@ impl RequestResult {
             .is_some_and(|reply| reply["type"] == "error")
     }
 
+    /// Returns whether the node replied, and the reply is not an error.
+    pub fn is_non_error_reply(&self) -> bool {
+        self.reply.is_some() && !self.is_error()
+    }
+
     /// Returns whether the reply to this failed request may be a *redirect*. A redirect means that the node refused the
     /// request because another node, such as the leader, should handle it.
     ///
@@ -92,6 +97,23 @@ impl RequestResult {
             let code = reply["code"].as_i64().map(ErrorCode::from);
             !matches!(code, Some(ErrorCode::Timeout | ErrorCode::Crash))
         })
+    }
+}
+
+/// Whether a request is sent only after the previous one has completed.
+#[derive(Clone, Copy)]
+pub(super) enum Dispatch {
+    Sequential,
+    Concurrent,
+}
+
+impl Dispatch {
+    pub fn sequential_if(condition: bool) -> Dispatch {
+        if condition {
+            Dispatch::Sequential
+        } else {
+            Dispatch::Concurrent
+        }
     }
 }
 
@@ -105,8 +127,11 @@ pub(super) enum WaitOutcome {
     Failed(Stalled),
 }
 
-/// A failure that persisted for the given duration.
-pub(super) struct Stalled(pub Duration, pub Failure);
+/// A failure that persisted for `stall_time`.
+pub(super) struct Stalled {
+    pub stall_time: Duration,
+    pub failure: Failure,
+}
 
 /// The timing of a successful wait.
 #[derive(Clone, Copy)]
@@ -244,12 +269,12 @@ impl Wait {
         let attempts = self.attempts.iter().filter(|attempt| {
             attempt.request_type == request_type
                 && last.iter().any(|last| {
-                    attempt.node == last.node
-                        && (attempt.sent_at > since || attempt.sent_at == last.sent_at)
+                    let is_recent = attempt.sent_at > since || attempt.sent_at == last.sent_at;
+                    attempt.node == last.node && is_recent
                 })
         });
         let failed = Vec::from_iter(attempts.clone().filter(|attempt| !attempt.is_served));
-        let silence = if self.last_late_reply_at > Some(since) {
+        let silence = if self.last_late_reply_at.is_some_and(|at| at > since) {
             "timed out on"
         } else {
             "ignored"
@@ -290,12 +315,14 @@ impl Wait {
 
     /// Returns how long the cluster has gone without progress, or `None` if that time is still below `stall_timeout`.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
-        Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
+        let stall_time = now - self.last_progress_at;
+        (stall_time >= self.stall_timeout).then_some(stall_time)
     }
 
     /// Returns how long the wait has lasted, or `None` if that time is still below its total time limit.
     pub fn exhausted_after(&self, now: Duration) -> Option<Duration> {
-        Some(now - self.started_at).filter(|time| *time >= self.stall_timeout * WAIT_LIMIT_FACTOR)
+        let elapsed = now - self.started_at;
+        (elapsed >= self.stall_timeout * WAIT_LIMIT_FACTOR).then_some(elapsed)
     }
 }
 
@@ -327,9 +354,12 @@ impl RecoveryCheck<'_, '_> {
         &mut self,
         wait: &mut Wait,
         requests: Requests,
-        is_sequential: bool,
+        dispatch: Dispatch,
     ) -> Result<Vec<RequestResult>> {
-        let batch_size = if is_sequential { 1 } else { usize::MAX };
+        let batch_size = match dispatch {
+            Dispatch::Sequential => 1,
+            Dispatch::Concurrent => usize::MAX,
+        };
         let mut results = Vec::new();
         for batch in requests.chunks(batch_size) {
             let started_at = self.runner.now();
@@ -349,15 +379,15 @@ impl RecoveryCheck<'_, '_> {
                 responses.push((*node, request_type, response));
             }
             self.runner.await_calls().await?;
-            results.extend(responses.into_iter().map(|(node, request_type, response)| {
-                RequestResult {
+            for (node, request_type, response) in responses {
+                results.push(RequestResult {
                     node,
                     request_type,
                     reply: response.try_recv().ok().flatten(),
                     sent_at: started_at,
                     duration: self.runner.now() - started_at,
-                }
-            }));
+                });
+            }
         }
         if let Some(timed_out_at) = self.runner.calls.earliest_answered_timeout.take() {
             wait.record_late_reply(timed_out_at, self.runner.now());

@@ -11,10 +11,11 @@ use serde_json::Value as Json;
 
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
-use super::wait::{RequestResult, Stalled, SuccessTiming, Wait};
+use super::wait::{Dispatch, RequestResult, Stalled, SuccessTiming, Wait};
+use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
-use crate::workload::Step;
 use crate::workload::read_back::{DependentWrites, Query, Requests};
+use crate::workload::{Client, Step};
 
 /// The outcome of one round of writes.
 pub(super) struct WriteRound {
@@ -76,7 +77,10 @@ impl RecoveryCheck<'_, '_> {
                 && first_redirect_timing.is_none()
             {
                 let failure = wait.failure(&round.failed, now - stall_time);
-                return Ok(Err(Stalled(stall_time, failure)));
+                return Ok(Err(Stalled {
+                    stall_time,
+                    failure,
+                }));
             }
             is_first_round = false;
             self.pause_between_rounds(&wait).await?;
@@ -129,11 +133,13 @@ impl RecoveryCheck<'_, '_> {
             requests.push((node, request));
             operations.push((client, invocation));
         }
-        let results = self
-            .send_requests(wait, requests, self.model.allows_redirects())
-            .await?;
+        let dispatch = Dispatch::sequential_if(self.model.allows_redirects());
+        let results = self.send_requests(wait, requests, dispatch).await?;
         let mut round = WriteRound {
-            request_type: String::from_iter(results.first().map(|result| &*result.request_type)),
+            request_type: results
+                .first()
+                .map(|result| result.request_type.clone())
+                .unwrap_or_default(),
             accepting_nodes: Vec::new(),
             failed: Vec::new(),
             duration: results
@@ -143,25 +149,9 @@ impl RecoveryCheck<'_, '_> {
                 .unwrap_or_default(),
         };
         for (result, (mut client, invocation)) in results.into_iter().zip(operations) {
-            let reply = if result.is_error() {
-                None
-            } else {
-                result.reply.as_ref()
-            };
-            let (kind, value) = match reply.map(|reply| client.reply(&invocation, reply)) {
-                None => (Kind::Info, invocation.value.clone()),
-                Some(Ok(Step::Ok(value))) => (Kind::Ok, value),
-                Some(_) => {
-                    self.stop_unless_history_is_valid("a node sent a malformed reply")?;
-                    (Kind::Info, invocation.value.clone())
-                }
-            };
-            let operation = Operation {
-                value,
-                ..invocation.to_entry(Process::Nemesis, kind)
-            };
+            let operation = self.complete_write(&mut *client, &invocation, &result)?;
             self.record_writes(result.node, &operation);
-            let is_accepted = kind == Kind::Ok && workload.shows_progress(&operation);
+            let is_accepted = operation.kind == Kind::Ok && workload.shows_progress(&operation);
             wait.record_attempt(&result, is_accepted);
             if is_accepted {
                 round.accepting_nodes.push(result.node);
@@ -170,6 +160,30 @@ impl RecoveryCheck<'_, '_> {
             }
         }
         Ok(round)
+    }
+
+    /// Returns the completion of a write. Its outcome is unknown unless `client` accepts the reply.
+    fn complete_write(
+        &self,
+        client: &mut dyn Client,
+        invocation: &Invocation,
+        result: &RequestResult,
+    ) -> Result<Operation> {
+        if let Some(reply) = &result.reply
+            && !result.is_error()
+        {
+            if let Ok(Step::Ok(value)) = client.reply(invocation, reply) {
+                return Ok(Operation {
+                    value,
+                    ..invocation.to_entry(Process::Nemesis, Kind::Ok)
+                });
+            }
+            self.stop_unless_history_is_valid("a node sent a malformed reply")?;
+        }
+        Ok(Operation {
+            value: invocation.value.clone(),
+            ..invocation.to_entry(Process::Nemesis, Kind::Info)
+        })
     }
 
     /// Sends the requests that prepare the workload's dependent writes, if it has any.
@@ -207,7 +221,9 @@ impl RecoveryCheck<'_, '_> {
         wait: &mut Wait,
         requests: Requests,
     ) -> Result<Vec<Option<Json>>> {
-        let results = self.send_requests(wait, requests, false).await?;
+        let results = self
+            .send_requests(wait, requests, Dispatch::Concurrent)
+            .await?;
         Ok(results
             .into_iter()
             .map(|result| {
