@@ -34,54 +34,77 @@ pub struct EvidenceAnalysis {
 /// - More than half of the requests have an unknown outcome.
 /// - None of the final reads succeeded.
 pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
-    let mut problems = Vec::new();
-    let name = workload.name();
-    if history.clients().next().is_none() {
-        problems.push("the history has no operations, so nothing was tested".to_owned());
+    let problems = [
+        find_empty_history(history),
+        find_foreign_operations(history, workload),
+        find_unanswered_majority(history),
+        find_failed_final_phase(history),
+    ];
+    EvidenceAnalysis {
+        problems: problems.into_iter().flatten().collect(),
     }
+}
+
+fn find_empty_history(history: &History) -> Option<String> {
+    let is_empty = history.clients().next().is_none();
+    is_empty.then(|| "the history has no operations, so nothing was tested".to_owned())
+}
+
+/// Describes the operations that do not belong to `workload`, if there are any.
+fn find_foreign_operations(history: &History, workload: &dyn Workload) -> Option<String> {
+    let name = workload.name();
     let workload_functions = workload.functions();
-    let functions = history.clients().map(|op| &*op.f);
-    let unknown_functions: BTreeSet<&str> = functions
+    let unknown_functions: BTreeSet<&str> = history
+        .clients()
+        .map(|op| &*op.f)
         .filter(|f| !workload_functions.contains(f))
         .collect();
-    if !unknown_functions.is_empty() {
-        problems.push(format!(
-            "the history has operations called {}, but those of {name} are {}: was another workload \
-             recorded?",
-            join_names(unknown_functions),
-            join_names(workload_functions.iter().copied())
-        ));
+    if unknown_functions.is_empty() {
+        return None;
     }
+    Some(format!(
+        "the history has operations called {}, but those of {name} are {}: was another workload \
+         recorded?",
+        join_names(unknown_functions),
+        join_names(workload_functions.iter().copied())
+    ))
+}
+
+/// Describes the requests with an unknown outcome, if they are more than half of all requests.
+fn find_unanswered_majority(history: &History) -> Option<String> {
     let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
     let counts = count_outcomes(history, expects_answer);
-    if 2 * counts.info > counts.total() {
-        let completions = history
-            .clients()
-            .filter(|op| op.kind == Kind::Info && expects_answer(op));
-        let unusable_replies = completions.filter(|op| op.error.is_some() && is_answered(op));
-        let reason = match unusable_replies.count() {
-            0 => "no reply came".to_owned(),
-            count if count >= counts.info => "the replies were errors, or malformed".to_owned(),
-            count => {
-                format!("{count} replies were errors or malformed, and the others never arrived")
-            }
-        };
-        problems.push(format!(
-            "{} of {} requests have an unknown outcome: {reason}. Too few were answered for a verdict",
-            counts.info,
-            counts.total()
-        ));
+    if 2 * counts.info <= counts.total() {
+        return None;
     }
-    // In the final phase, all faults have ended and the clients perform final reads. Only these reads can reveal lost
-    // data, so at least one of them must succeed.
-    let final_counts = count_outcomes(history, Operation::is_final);
-    if final_counts.total() > 0 && final_counts.ok == 0 {
-        problems.push(format!(
-            "none of the {} requests of the final phase succeeded, so the cluster's final state is unknown",
-            final_counts.total()
-        ));
+    let unusable_reply_count = history
+        .clients()
+        .filter(|op| op.kind == Kind::Info && expects_answer(op))
+        .filter(|op| op.error.is_some() && is_answered(op))
+        .count();
+    let reason = match unusable_reply_count {
+        0 => "no reply came".to_owned(),
+        count if count >= counts.info => "the replies were errors, or malformed".to_owned(),
+        count => format!("{count} replies were errors or malformed, and the others never arrived"),
+    };
+    Some(format!(
+        "{} of {} requests have an unknown outcome: {reason}. Too few were answered for a verdict",
+        counts.info,
+        counts.total()
+    ))
+}
+
+/// Describes a final phase in which no request succeeded. Only the final reads, which follow the
+/// end of all faults, can reveal lost data.
+fn find_failed_final_phase(history: &History) -> Option<String> {
+    let counts = count_outcomes(history, Operation::is_final);
+    if counts.total() == 0 || counts.ok > 0 {
+        return None;
     }
-    EvidenceAnalysis { problems }
+    Some(format!(
+        "none of the {} requests of the final phase succeeded, so the cluster's final state is unknown",
+        counts.total()
+    ))
 }
 
 /// Counts the outcomes of the operations for which `is_counted` returns true. Skips operations such as `crash`, which

@@ -30,31 +30,32 @@ fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames
     let mut follows_singular_noun = false;
     for part in parts(line) {
         consumed_bytes += part.text().len();
-        let Part::Process(process) = part else {
-            text.push_str(match part {
-                Part::ProcessNoun("process") => "client",
-                Part::ProcessNoun(_) => "clients",
-                other => other.text(),
-            });
-            if let Part::ProcessNoun(noun) = part {
+        let process = match part {
+            Part::Process(process) => process,
+            Part::ProcessNoun(noun) => {
                 follows_singular_noun = noun == "process";
+                text.push_str(if follows_singular_noun {
+                    "client"
+                } else {
+                    "clients"
+                });
+                continue;
             }
-            continue;
+            other => {
+                text.push_str(other.text());
+                continue;
+            }
         };
         let number = process.parse().ok();
         let name = number.and_then(|process| clients.get(&process));
         text.push_str(name.map_or(process, String::as_str));
-        let node = number
-            .and_then(|process| settings.node_of(process))
-            .filter(|node| {
-                let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
-                follows_singular_noun
-                    && !is_already_named
-                    && !mentioned_processes.contains(&process)
-            });
-        if let Some(node) = node {
-            text.push_str(" on ");
-            text.push_str(node);
+        if let Some(node) = number.and_then(|process| settings.node_of(process)) {
+            let location = format!(" on {node}");
+            let is_already_named = line[consumed_bytes..].starts_with(&location);
+            let is_first_mention = !mentioned_processes.contains(&process);
+            if follows_singular_noun && is_first_mention && !is_already_named {
+                text.push_str(&location);
+            }
         }
         mentioned_processes.push(process);
     }

@@ -27,7 +27,15 @@ use crate::workload::{Settings, Workload};
 
 /// The keys of the results map, in Maelstrom's order. Any keys that are not listed here come after the listed keys. The
 /// map ends with `workload` and the verdict.
-const KEY_ORDER: &str = "perf timeline exceptions stats availability net evidence";
+const KEY_ORDER: &[&str] = &[
+    "perf",
+    "timeline",
+    "exceptions",
+    "stats",
+    "availability",
+    "net",
+    "evidence",
+];
 
 /// Why the `stats` checker rejects a short run on registers, even if the nodes are correct.
 const NO_WRITES: &str = "the clients sent no write, so even a correct program has no key to read or compare. \
@@ -103,15 +111,13 @@ pub fn check(
         && !stats.by_f.contains_key("write")
         && stats.overall.info == 0;
     let availability = availability::check(history, settings.availability);
-    let availability_errors = (availability.verdict() == Verdict::Invalid)
-        .then(|| availability::describe_errors(history))
-        .flatten();
+    let availability_errors = if availability.verdict() == Verdict::Invalid {
+        availability::describe_errors(history)
+    } else {
+        None
+    };
     let mut results = Results {
-        workload: match history.well_formed() {
-            Ok(()) => catch_panic(|| workload.check(history, settings))
-                .map_or_else(|error| Rc::new(error) as Rc<dyn Analysis>, Rc::from),
-            Err(error) => Rc::new(error),
-        },
+        workload: check_workload(history, workload, settings),
         stats,
         lacks_writes,
         availability,
@@ -140,6 +146,40 @@ pub fn check(
         results.attach("net", net);
     }
     results
+}
+
+/// Runs the workload's checker. A malformed history or a panic yields the analysis of that error.
+fn check_workload(
+    history: &History,
+    workload: &dyn Workload,
+    settings: &Settings,
+) -> Rc<dyn Analysis> {
+    if let Err(error) = history.well_formed() {
+        return Rc::new(error);
+    }
+    match catch_panic(|| workload.check(history, settings)) {
+        Ok(analysis) => Rc::from(analysis),
+        Err(error) => Rc::new(error),
+    }
+}
+
+/// Returns the sort key for an entry of the results map. See `KEY_ORDER`.
+fn rank_of_key(key: &str) -> usize {
+    if key == "workload" {
+        return usize::MAX;
+    }
+    KEY_ORDER
+        .iter()
+        .position(|name| *name == key)
+        .unwrap_or(KEY_ORDER.len())
+}
+
+/// Joins the parts that are present with line breaks. Returns `None` if there are none.
+fn join_lines(parts: impl IntoIterator<Item = Option<String>>) -> Option<String> {
+    parts
+        .into_iter()
+        .flatten()
+        .reduce(|all, part| all + "\n" + &part)
 }
 
 impl Results {
@@ -189,8 +229,10 @@ impl Results {
     /// nodes that received a lost value. The sentences are ignored if the run was interrupted and no anomaly was
     /// proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
-        if self.uses_findings_of(&*self.workload) {
-            self.extra_sentences.extend(sentences);
+        if self.uses_workload_findings()
+            && let Some(sentences) = sentences
+        {
+            self.extra_sentences.push(sentences);
         }
     }
 
@@ -395,9 +437,7 @@ impl Results {
             .iter()
             .map(|(key, results)| (key.as_str(), results.clone()));
         let mut entries: Vec<_> = checker_entries.into_iter().chain(attached).collect();
-        let rank = |key: &str| KEY_ORDER.split(' ').position(|name| name == key);
-        let last_rank = KEY_ORDER.len();
-        entries.sort_by_key(|(key, _)| (*key == "workload", rank(key).unwrap_or(last_rank)));
+        entries.sort_by_key(|(key, _)| rank_of_key(key));
         if self.is_interrupted() {
             entries.push(("interrupted", true.into()));
         }
@@ -414,14 +454,12 @@ impl Results {
     /// if there are any, followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
         let headline = self.diagnosis_of_verdict().map(Explanation::headline);
-        let parts = [
+        join_lines([
             self.abort_reason.clone(),
             self.breach_of_verdict(),
             headline,
             self.reasons(),
-        ];
-        let parts = parts.into_iter().flatten();
-        parts.reduce(|all, part| all + "\n" + &part)
+        ])
     }
 
     /// Returns the checkers' reports, with the most likely cause first. Where a report mentions a client, the text also
@@ -429,29 +467,31 @@ impl Results {
     /// to report.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
-        let interrupted_at = if self.abort_reason.is_some() {
-            None
-        } else {
-            self.interrupted_at
-        };
-        let interruption = interrupted_at.map(|at| {
-            let at = at.as_secs_f64();
-            match self.verdict() {
-                Verdict::Invalid => format!("interrupted after {at:.1} s"),
-                _ => format!(
-                    "interrupted after {at:.1} s: the history so far proves no anomaly, and missing values may still have been in flight"
-                ),
-            }
-        });
-        let parts = self.reasons_so_far().into_iter().chain(interruption);
-        parts.reduce(|all, part| all + "\n" + &part)
+        join_lines([self.reasons_so_far(), self.describe_interruption()])
+    }
+
+    /// Returns the line about the run's interruption. An aborted run has none.
+    fn describe_interruption(&self) -> Option<String> {
+        if self.abort_reason.is_some() {
+            return None;
+        }
+        let at = self.interrupted_at?.as_secs_f64();
+        Some(match self.verdict() {
+            Verdict::Invalid => format!("interrupted after {at:.1} s"),
+            _ => format!(
+                "interrupted after {at:.1} s: the history so far proves no anomaly, and missing values may still have been in flight"
+            ),
+        })
     }
 
     /// Returns the same text as `reasons`, without the line about an interruption. Use this for a run that is still in
     /// progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
-        let parts = self.reports().map(|(key, text)| format!("{key}: {text}"));
+        let mut parts: Vec<String> = self
+            .reports()
+            .map(|(key, text)| format!("{key}: {text}"))
+            .collect();
         // If only other checkers failed, state that the workload is valid. This keeps users from mistaking the failure
         // for an anomaly.
         let is_not_valid =
@@ -459,12 +499,10 @@ impl Results {
         let only_other_checkers_failed = self.workload.verdict() == Verdict::Valid
             && !self.is_interrupted()
             && self.sections().iter().any(is_not_valid);
-        let workload_note = only_other_checkers_failed
-            .then(|| "workload: valid; its checker found no anomaly".to_owned());
-        let parts: Vec<_> = parts
-            .chain(workload_note)
-            .chain(self.extra_sentences.iter().cloned())
-            .collect();
+        if only_other_checkers_failed {
+            parts.push("workload: valid; its checker found no anomaly".to_owned());
+        }
+        parts.extend(self.extra_sentences.iter().cloned());
         (!parts.is_empty())
             .then(|| add_node_names(&parts.join("\n"), &self.settings, &self.clients))
     }
@@ -561,7 +599,9 @@ impl Results {
     /// Adds node names to the text of each item in `items`. Returns an empty list if the run was interrupted and the
     /// workload's checker proved no anomaly.
     fn with_node_names<T>(&self, mut items: Vec<T>, text_of: fn(&mut T) -> &mut String) -> Vec<T> {
-        items.retain(|_| self.uses_findings_of(&*self.workload));
+        if !self.uses_workload_findings() {
+            return Vec::new();
+        }
         for text in items.iter_mut().map(text_of) {
             *text = add_node_names(text, &self.settings, &self.clients);
         }
@@ -582,8 +622,12 @@ impl Results {
                 "evidence" => "no-evidence",
                 _ => continue,
             };
-            let is_unknown = analysis.verdict() == Verdict::Unknown;
-            if is_unknown || (key != "workload" && analysis.verdict() == Verdict::Invalid) {
+            let has_problem = match analysis.verdict() {
+                Verdict::Valid => false,
+                Verdict::Unknown => true,
+                Verdict::Invalid => key != "workload",
+            };
+            if has_problem {
                 terms.push(term.to_owned());
             }
         }

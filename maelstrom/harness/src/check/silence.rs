@@ -41,18 +41,12 @@ pub(crate) struct Silence {
 /// run, the silence must last for at least half of the run, because shorter silences are expected under faults. Periods
 /// in which the node was killed or paused are ignored.
 pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
-    let new_silence = |node, last_reply_at| Silence {
-        node,
-        last_reply_at,
-        since: None,
-        unanswered_count: 0,
-        includes_final_phase: false,
-    };
     let faults = fault_intervals(history);
     let outages = |node: usize| outages(&faults, &settings.nodes[node]);
     let end = history.end();
-    let nodes = 0..settings.nodes.len();
-    let mut silences: Vec<Silence> = nodes.map(|node| new_silence(node, None)).collect();
+    let mut silences: Vec<Silence> = (0..settings.nodes.len())
+        .map(|node| Silence::new(node, None))
+        .collect();
     for (invocation, completion) in history.pairs() {
         let Process::Client(process) = invocation.process else {
             continue;
@@ -66,20 +60,17 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         if NEVER_OK.contains(&&*invocation.f) {
             continue;
         }
+        if let Some(answer) = completion
+            && is_answered(answer)
+        {
+            silence.record_reply(answer.time);
+            continue;
+        }
         let ended_at = completion.map_or(end, |completion| completion.time);
-        match completion.filter(|completion| is_answered(completion)) {
-            Some(answer) if silence.last_reply_at <= Some(answer.time) => {
-                *silence = new_silence(silence.node, Some(answer.time));
-            }
-            Some(_) => {}
-            None if outages(silence.node)
-                .any(|outage| outage.overlaps(invocation.time, ended_at)) => {}
-            None if silence.last_reply_at <= Some(invocation.time) => {
-                silence.since.get_or_insert(invocation.time);
-                silence.unanswered_count += 1;
-                silence.includes_final_phase |= invocation.is_final();
-            }
-            None => {}
+        let was_down =
+            outages(silence.node).any(|outage| outage.overlaps(invocation.time, ended_at));
+        if !was_down {
+            silence.record_unanswered(invocation);
         }
     }
     let uptime_since = |node: usize, since: Duration| {
@@ -128,6 +119,38 @@ pub(crate) fn is_timeout(completion: &Operation) -> bool {
 }
 
 impl Silence {
+    fn new(node: usize, last_reply_at: Option<Duration>) -> Silence {
+        Silence {
+            node,
+            last_reply_at,
+            since: None,
+            unanswered_count: 0,
+            includes_final_phase: false,
+        }
+    }
+
+    fn has_replied_after(&self, time: Duration) -> bool {
+        self.last_reply_at
+            .is_some_and(|replied_at| replied_at > time)
+    }
+
+    /// Starts the count again, unless a later reply is already known.
+    fn record_reply(&mut self, at: Duration) {
+        if !self.has_replied_after(at) {
+            *self = Silence::new(self.node, Some(at));
+        }
+    }
+
+    /// Counts an unanswered request, unless the node has replied since it was sent.
+    fn record_unanswered(&mut self, invocation: &Operation) {
+        if self.has_replied_after(invocation.time) {
+            return;
+        }
+        self.since.get_or_insert(invocation.time);
+        self.unanswered_count += 1;
+        self.includes_final_phase |= invocation.is_final();
+    }
+
     /// Returns the warning text for this silence. `name` is the name of the node.
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered_count as usize, "request");

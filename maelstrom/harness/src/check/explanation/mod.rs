@@ -205,16 +205,22 @@ impl Explanation {
 
     /// Formats each event as one line that starts with its time.
     pub fn lines(&self) -> Vec<String> {
-        let events = self.events.iter();
-        let lines =
-            events.map(|event| format!("{:>8.3} s  {}", event.at.as_secs_f64(), event.text));
-        lines.collect()
+        self.events
+            .iter()
+            .map(|event| format!("{:>8.3} s  {}", event.at.as_secs_f64(), event.text))
+            .collect()
     }
 
     /// Returns the explanation in the format of `results.json`.
     pub fn to_json(&self) -> Json {
         let events: Vec<Json> = self.events.iter().map(Event::to_json).collect();
-        json!({ "anomaly": self.anomaly, "headline": self.headline(), "cause": self.cause_name, "replay": self.replay_summary(), "events": events })
+        json!({
+            "anomaly": self.anomaly,
+            "headline": self.headline(),
+            "cause": self.cause_name,
+            "replay": self.replay_summary(),
+            "events": events,
+        })
     }
 }
 

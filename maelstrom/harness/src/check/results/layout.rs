@@ -68,6 +68,7 @@ fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
     };
     let shared_key_count =
         |order: &str| map.keys().filter_map(|key| position_in(order, key)).count();
+    // Unlike `max_by_key`, this picks the first of several equally good lists.
     let best_order = KEY_ORDERS
         .iter()
         .min_by_key(|order| Reverse(shared_key_count(order)));
@@ -75,7 +76,10 @@ fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
     let rank = |key: &Value| position_in(order, key).unwrap_or(usize::MAX);
     let number = |key: &Value| key.as_number().unwrap_or(f64::INFINITY);
     let mut entries: Vec<_> = map.iter().collect();
-    entries.sort_by(|(a, _), (b, _)| (rank(a).cmp(&rank(b))).then(number(a).total_cmp(&number(b))));
+    entries.sort_by(|(a, _), (b, _)| {
+        let by_rank = rank(a).cmp(&rank(b));
+        by_rank.then(number(a).total_cmp(&number(b)))
+    });
     entries
 }
 
