@@ -82,15 +82,14 @@ impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, &format!("{}_ok", invocation.f))?;
-        let result_fields = (self.0)(&invocation.f, &mut fields)?;
+        let MapClient(parse_reply) = self;
+        let result_fields = parse_reply(&invocation.f, &mut fields)?;
         fields.end()?;
         let mut value = invocation.value.clone();
         if let Value::Map(entries) = &mut value {
-            entries.extend(
-                result_fields
-                    .into_iter()
-                    .map(|(name, value)| (Value::keyword(name), value)),
-            );
+            for (name, field) in result_fields {
+                entries.insert(Value::keyword(name), field);
+            }
         }
         Ok(Step::Ok(value))
     }

@@ -43,8 +43,10 @@ impl DataModel {
     /// Returns the written values that the result of a read shows: the elements of a set or a list, or else the result
     /// itself. The result `nil` shows none.
     pub fn values_in(self, result: &Value) -> &[Value] {
+        if result.is_nil() {
+            return &[];
+        }
         match (self, result.as_seq()) {
-            _ if result.is_nil() => &[],
             (DataModel::Set | DataModel::Lists, Some(elements)) => elements,
             _ => std::slice::from_ref(result),
         }
@@ -141,10 +143,11 @@ impl<'a> Effect<'a> {
 
 /// Returns the value of an integer. Also accepts `7.0`, because some JSON libraries turn `7` into a float.
 pub(crate) fn as_integer(value: &Value) -> Option<i64> {
-    let integral_float = || value.as_number().filter(|number| number.fract() == 0.0);
-    value
-        .as_int()
-        .or_else(|| integral_float().map(|number| number as i64))
+    if let Some(integer) = value.as_int() {
+        return Some(integer);
+    }
+    let number = value.as_number()?;
+    (number.fract() == 0.0).then_some(number as i64)
 }
 
 /// Converts a float without a fractional part to an integer, because some JSON libraries turn `7` into `7.0`.

@@ -94,10 +94,10 @@ impl<'a> Decoder<'a> {
         [request, reply]: [&str; 2],
     ) -> Option<Operation> {
         let invocation = self.operation(node, &request.parse().ok()?)?;
-        let reply = reply
-            .parse::<Json>()
-            .ok()
-            .filter(|reply| reply["type"] != "error")?;
+        let reply: Json = reply.parse().ok()?;
+        if reply["type"] == "error" {
+            return None;
+        }
         let mut client = self.definition?.client(settings);
         client.invoke(&invocation);
         let Ok(Step::Ok(value)) = client.reply(&invocation, &reply) else {

@@ -133,10 +133,12 @@ impl Report {
     }
 
     pub fn verdict(&self) -> Verdict {
-        match (self.findings.is_empty(), &self.untested_reason) {
-            (false, _) => Verdict::Invalid,
-            (true, None) => Verdict::Valid,
-            (true, Some(_)) => Verdict::Unknown,
+        if !self.findings.is_empty() {
+            Verdict::Invalid
+        } else if self.untested_reason.is_some() {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
         }
     }
 

@@ -32,31 +32,8 @@ impl Topology {
         let side = (1..)
             .find(|side| side * side >= node_count)
             .expect("some square is large enough");
-        let neighbor_indices = |index: usize| -> Vec<usize> {
-            match self {
-                Topology::Line => [index.checked_sub(1), Some(index + 1)]
-                    .into_iter()
-                    .flatten()
-                    .collect(),
-                Topology::Grid => {
-                    let column = index % side;
-                    let left = (column > 0).then(|| index - 1);
-                    let right = (column + 1 < side).then_some(index + 1);
-                    let adjacent = [Some(index + side), index.checked_sub(side), right, left];
-                    adjacent.into_iter().flatten().collect()
-                }
-                Topology::Tree(fanout) => {
-                    let parent = (index > 0).then(|| (index - 1) / fanout);
-                    parent
-                        .into_iter()
-                        .chain(fanout * index + 1..=fanout * index + fanout)
-                        .collect()
-                }
-                Topology::Total => (0..node_count).filter(|&other| other != index).collect(),
-            }
-        };
         let neighbor_names = |index: usize| -> Vec<String> {
-            neighbor_indices(index)
+            self.neighbor_indices(index, node_count, side)
                 .into_iter()
                 .filter_map(|other| nodes.get(other).cloned())
                 .collect()
@@ -66,6 +43,43 @@ impl Topology {
             .enumerate()
             .map(|(index, node)| (node.clone(), neighbor_names(index)))
             .collect()
+    }
+
+    /// Returns the neighbors of the node at `index`. The list may include indices past the last
+    /// node. `side` is the side length of the grid.
+    fn neighbor_indices(self, index: usize, node_count: usize, side: usize) -> Vec<usize> {
+        let mut neighbors = Vec::new();
+        match self {
+            Topology::Line => {
+                if index > 0 {
+                    neighbors.push(index - 1);
+                }
+                neighbors.push(index + 1);
+            }
+            Topology::Grid => {
+                let column = index % side;
+                neighbors.push(index + side);
+                if index >= side {
+                    neighbors.push(index - side);
+                }
+                if column + 1 < side {
+                    neighbors.push(index + 1);
+                }
+                if column > 0 {
+                    neighbors.push(index - 1);
+                }
+            }
+            Topology::Tree(fanout) => {
+                if index > 0 {
+                    let parent = (index - 1) / fanout;
+                    neighbors.push(parent);
+                }
+                let children = fanout * index + 1..=fanout * index + fanout;
+                neighbors.extend(children);
+            }
+            Topology::Total => neighbors.extend((0..node_count).filter(|&other| other != index)),
+        }
+        neighbors
     }
 }
 

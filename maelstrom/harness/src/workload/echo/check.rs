@@ -22,6 +22,23 @@ pub struct Mismatch {
     pub completion: Operation,
 }
 
+impl Mismatch {
+    /// Returns an indented line for the checker's report.
+    fn describe(&self) -> String {
+        let Mismatch {
+            sent,
+            received,
+            completion,
+        } = self;
+        let outcome = match (&completion.kind, &completion.error) {
+            (Kind::Fail, Some(error)) => format!("was refused with {}", error.to_prose()),
+            (Kind::Fail, None) => "was refused".to_owned(),
+            _ => format!("came back as {received}"),
+        };
+        format!("  {sent} {outcome}: {}", cite(completion))
+    }
+}
+
 /// The result of the echo checker.
 #[derive(Clone, Debug, Default)]
 pub struct EchoAnalysis {
@@ -31,20 +48,24 @@ pub struct EchoAnalysis {
 
 /// Compares every reply with its request.
 pub fn check(history: &History) -> EchoAnalysis {
-    let completed_pairs = history
-        .pairs()
-        .filter_map(|(invocation, completion)| Some((invocation, completion?)))
-        .filter(|(_, completion)| matches!(completion.kind, Kind::Ok | Kind::Fail));
-    let mismatched_pairs = completed_pairs.filter(|(invocation, completion)| {
-        completion.kind == Kind::Fail || completion.value.get("echo") != Some(&invocation.value)
-    });
-    let mismatches = mismatched_pairs
-        .map(|(invocation, completion)| Mismatch {
-            sent: invocation.value.clone(),
-            received: completion.value.clone(),
-            completion: completion.clone(),
-        })
-        .collect();
+    let mut mismatches = Vec::new();
+    for (invocation, completion) in history.pairs() {
+        let Some(completion) = completion else {
+            continue;
+        };
+        let is_wrong = match completion.kind {
+            Kind::Ok => completion.value.get("echo") != Some(&invocation.value),
+            Kind::Fail => true,
+            Kind::Invoke | Kind::Info => false,
+        };
+        if is_wrong {
+            mismatches.push(Mismatch {
+                sent: invocation.value.clone(),
+                received: completion.value.clone(),
+                completion: completion.clone(),
+            });
+        }
+    }
     EchoAnalysis { mismatches }
 }
 
@@ -78,27 +99,21 @@ impl Analysis for EchoAnalysis {
             return Vec::new();
         }
         let mut lines = vec![format!("echoes that differ from their request: {count}")];
-        lines.extend(self.mismatches.iter().take(MAX_EXAMPLES).map(|mismatch| {
-            let Mismatch {
-                sent,
-                received,
-                completion,
-            } = mismatch;
-            let outcome = match (&completion.kind, &completion.error) {
-                (Kind::Fail, Some(error)) => format!("was refused with {}", error.to_prose()),
-                (Kind::Fail, None) => "was refused".to_owned(),
-                _ => format!("came back as {received}"),
-            };
-            format!("  {sent} {outcome}: {}", cite(completion))
-        }));
+        lines.extend(
+            self.mismatches
+                .iter()
+                .take(MAX_EXAMPLES)
+                .map(Mismatch::describe),
+        );
         if count > MAX_EXAMPLES {
             lines.push(format!("  … and {} more", count - MAX_EXAMPLES));
         }
-        let mismatches = self.mismatches.iter();
         vec![Finding {
             anomaly: "wrong-echo".to_owned(),
             text: lines.join("\n"),
-            operations: mismatches
+            operations: self
+                .mismatches
+                .iter()
                 .map(|mismatch| mismatch.completion.index)
                 .collect(),
         }]

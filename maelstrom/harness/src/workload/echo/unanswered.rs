@@ -2,7 +2,7 @@
 //! drops some of its requests.
 
 use crate::check::silence::is_timeout;
-use crate::history::Kind;
+use crate::history::{Kind, Operation};
 use crate::observer::{Event, Observer};
 use crate::warning::{Warning, WarningKind, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
@@ -26,18 +26,11 @@ impl Audit for UnansweredEchoes {
         if self.has_seen_command || !run.faults.is_empty() || !has_success {
             return Vec::new();
         }
-        let unanswered = run.history.clients().filter(|op| op.kind == Kind::Info);
-        unanswered
+        run.history
+            .clients()
+            .filter(|op| op.kind == Kind::Info)
             .filter_map(|completion| {
-                let problem = if is_timeout(completion) {
-                    "timed out".to_owned()
-                } else {
-                    let message = completion.exception.as_ref().and_then(|exception| {
-                        exception.get("via")?.as_seq()?.first()?.get("message")
-                    });
-                    let error = message.or(completion.error.as_deref())?;
-                    format!("failed with {}", short_excerpt(&error.to_prose()))
-                };
+                let problem = describe_failure(completion)?;
                 let first = format!(
                     "{} {problem}, although there was no fault",
                     run.cite(completion)
@@ -46,4 +39,17 @@ impl Audit for UnansweredEchoes {
             })
             .collect()
     }
+}
+
+/// Describes why an operation has an unknown outcome, or returns `None` if it records no reason.
+fn describe_failure(completion: &Operation) -> Option<String> {
+    if is_timeout(completion) {
+        return Some("timed out".to_owned());
+    }
+    let exception_message = completion
+        .exception
+        .as_ref()
+        .and_then(|exception| exception.get("via")?.as_seq()?.first()?.get("message"));
+    let error = exception_message.or(completion.error.as_deref())?;
+    Some(format!("failed with {}", short_excerpt(&error.to_prose())))
 }

@@ -141,11 +141,14 @@ impl Workload for Jobs {
     /// Converts a `job` request into an operation. Returns `None` for an `executed` request, which is reserved for the
     /// final phase of a run.
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
+        if request["type"] != "job" {
+            return None;
+        }
         let field = |name| request.get(name).map(Value::from_json);
         let job = field("job")?;
         let units = field("units")?;
         let value = Value::map([("job", job), ("units", units), ("node", node.into())]);
-        (request["type"] == "job").then(|| Invocation::new("job", value))
+        Some(Invocation::new("job", value))
     }
 
     /// Returns the offered load (`--load`), as a fraction of the cluster's capacity. This workload ignores the rate

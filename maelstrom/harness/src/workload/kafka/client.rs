@@ -77,10 +77,11 @@ impl KafkaClient {
         let logs = parse_poll_reply(body)?;
         let mut highest_offsets = BTreeMap::new();
         for (key, log) in &logs {
-            let last_offset = log.iter().map(|(offset, _)| *offset).max();
             let position = self.positions.entry((*key).clone()).or_default();
-            *position = (*position).max(last_offset.map_or(0, |offset| offset.saturating_add(1)));
-            highest_offsets.extend(last_offset.map(|offset| (*key, offset)));
+            if let Some(last_offset) = log.iter().map(|(offset, _)| *offset).max() {
+                *position = (*position).max(last_offset.saturating_add(1));
+                highest_offsets.insert(*key, last_offset);
+            }
         }
         let poll_result = poll_result_value(&logs);
         if highest_offsets.is_empty() {

@@ -33,7 +33,11 @@ impl Message {
     /// Returns `None` if the message is malformed or not about committed offsets.
     pub fn parse(body: &str) -> Option<Message> {
         static OFFSETS: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("_offsets"));
-        OFFSETS.find(body.as_bytes())?;
+        // A substring search rules out most other messages without parsing them.
+        let mentions_offsets = OFFSETS.find(body.as_bytes()).is_some();
+        if !mentions_offsets {
+            return None;
+        }
         serde_json::from_str(body).ok()
     }
 }

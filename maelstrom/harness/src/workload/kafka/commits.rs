@@ -71,9 +71,9 @@ impl DependentWrites for Commits {
             && round.message == MESSAGES_PER_KEY
         {
             for (&(node, key), reply) in round.keys_by_node.iter().zip(replies) {
-                let offset = reply.as_ref().and_then(|reply| reply["offset"].as_i64());
-                self.commits
-                    .extend(offset.map(|offset| Commit { node, key, offset }));
+                if let Some(offset) = reply.as_ref().and_then(|reply| reply["offset"].as_i64()) {
+                    self.commits.push(Commit { node, key, offset });
+                }
             }
         }
         self.last_round = self.remaining_rounds.pop();
@@ -141,8 +141,10 @@ impl Query for OffsetsQuery {
         let Some(offsets) = reply.get("offsets") else {
             return false;
         };
-        let is_missing =
-            |commit: &Commit| parse_integer(&offsets[commit.key.to_string()]) < Some(commit.offset);
+        let is_missing = |commit: &Commit| {
+            let listed_offset = parse_integer(&offsets[commit.key.to_string()]);
+            listed_offset.is_none_or(|offset| offset < commit.offset)
+        };
         self.missing.insert(
             node,
             self.commits.iter().copied().filter(is_missing).collect(),

@@ -40,6 +40,12 @@ struct Reader {
     unfinished_keys: BTreeMap<Key, i64>,
 }
 
+impl Reader {
+    fn is_finished(&self) -> bool {
+        self.unfinished_keys.is_empty()
+    }
+}
+
 /// The operation that a thread invokes next.
 #[derive(Clone, Copy)]
 enum Stage {
@@ -94,24 +100,24 @@ impl Generator for FinalReads {
             self.create_readers(context.threads.len());
         }
         let readers = &self.readers;
-        if readers
-            .iter()
-            .all(|reader| reader.unfinished_keys.is_empty())
-        {
+        if readers.iter().all(Reader::is_finished) {
             return Next::Done;
         }
         let now = context.now;
         let is_due = |thread: usize| {
             let reader = &readers[thread];
-            !reader.unfinished_keys.is_empty() && reader.next_op_time <= now
+            !reader.is_finished() && reader.next_op_time <= now
         };
         if let Some(thread) = context.threads.random_free_among(context.rng, is_due) {
             return Next::invoke(thread, now, self.next_invocation(thread, context));
         }
-        let idle_threads = (0..readers.len()).filter(|&thread| context.threads.is_free(thread));
-        let idle_readers = idle_threads.map(|thread| &readers[thread]);
-        let waiting_readers = idle_readers.filter(|reader| !reader.unfinished_keys.is_empty());
-        Next::Wait(waiting_readers.map(|reader| reader.next_op_time).min())
+        let next_due_at = readers
+            .iter()
+            .enumerate()
+            .filter(|(thread, reader)| context.threads.is_free(*thread) && !reader.is_finished())
+            .map(|(_, reader)| reader.next_op_time)
+            .min();
+        Next::Wait(next_due_at)
     }
 
     fn observe(&mut self, operation: &Operation) {

@@ -80,9 +80,9 @@ impl Query for LogQuery {
             return false;
         };
         let progress = self.progress_mut(node);
-        for entry in &entries {
-            progress.missing.remove(entry);
-            progress.next_offset = progress.next_offset.max(entry.0.saturating_add(1));
+        for (offset, message) in entries {
+            progress.missing.remove(&(offset, message));
+            progress.next_offset = progress.next_offset.max(offset.saturating_add(1));
         }
         let first_missing = progress.missing.first();
         // If the node skipped a message, poll again from the start of the log.
@@ -119,9 +119,10 @@ impl Query for LogQuery {
     fn discrepancy(&self, node: usize, node_names: &[String]) -> Option<Warning> {
         let missing = &self.progress_by_node.get(&node)?.missing;
         let first @ (offset, message) = missing.first()?;
-        let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
-        let holder = all_progress
+        let holder = self
+            .progress_by_node
+            .iter()
             .find(|(_, progress)| !progress.missing.contains(first))
             .map(|(holder, _)| &node_names[*holder]);
         let (kind, _) = describe_holder(holder);

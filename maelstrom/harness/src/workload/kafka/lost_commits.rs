@@ -59,6 +59,23 @@ struct Regression {
     at: Duration,
 }
 
+impl Regression {
+    fn describe(&self, node: &str) -> String {
+        let listed_offset = match self.listed_offset {
+            Some(offset) => format!("offset {offset}"),
+            None => "no offset".to_owned(),
+        };
+        format!(
+            "{node} acknowledged the commit of offset {} for key {} at {}, but listed \
+             {listed_offset} at {}",
+            self.commit.offset,
+            self.key,
+            format_seconds(self.commit.acknowledged_at.unwrap_or_default()),
+            format_seconds(self.at)
+        )
+    }
+}
+
 pub(super) struct LostCommits {
     /// After a node acknowledges a commit, it may keep listing the previous offset for this long.
     grace_period: Duration,
@@ -145,20 +162,33 @@ impl LostCommits {
         let Some(request) = self.pending.remove(&(client, id)) else {
             return;
         };
+        match listed_offsets {
+            Some(offsets) => self.check_listing(&request, &offsets),
+            None => self.acknowledge_commits(&request, at),
+        }
+    }
+
+    /// Counts the regressions in the reply to a `list_committed_offsets` request.
+    fn check_listing(&mut self, request: &PendingRequest, offsets: &BTreeMap<String, i64>) {
         for key in &request.keys {
-            if let Some(listed_offsets) = &listed_offsets {
-                if let Some(regression) =
-                    self.find_regression(&request, key, listed_offsets.get(key).copied())
-                {
-                    self.regressions
-                        .entry(request.node)
-                        .or_insert((0, regression))
-                        .0 += 1;
-                }
-            } else if let Some(commits) = self.commits.get_mut(key)
+            let listed_offset = offsets.get(key).copied();
+            if let Some(regression) = self.find_regression(request, key, listed_offset) {
+                let (count, _) = self
+                    .regressions
+                    .entry(request.node)
+                    .or_insert((0, regression));
+                *count += 1;
+            }
+        }
+    }
+
+    /// Marks the commits of a `commit_offsets` request as acknowledged.
+    fn acknowledge_commits(&mut self, request: &PendingRequest, at: Duration) {
+        for key in &request.keys {
+            if let Some(commits) = self.commits.get_mut(key)
                 && let Some(commit) = commits
                     .iter_mut()
-                    .rfind(|commit| commit.request_id == (client, id))
+                    .rfind(|commit| commit.request_id == request.id)
             {
                 commit.acknowledged_at = Some(at);
             }
@@ -187,21 +217,25 @@ impl LostCommits {
                 |at: Duration| at.saturating_add(self.reordering_window) >= commit.requested_at;
             Some(other.offset) == listed_offset && other.acknowledged_at.is_none_or(is_recent)
         };
-        (listed_offset < Some(commit.offset) && !commits.iter().any(explains_listed_offset)).then(
-            || Regression {
-                list_id: list_request.id,
-                key: key.to_owned(),
-                commit: commit.clone(),
-                listed_offset,
-                at: list_request.at,
-            },
-        )
+        let is_too_low = listed_offset.is_none_or(|offset| offset < commit.offset);
+        if !is_too_low || commits.iter().any(explains_listed_offset) {
+            return None;
+        }
+        Some(Regression {
+            list_id: list_request.id,
+            key: key.to_owned(),
+            commit: commit.clone(),
+            listed_offset,
+            at: list_request.at,
+        })
     }
 
     /// Excludes a killed node's commits from the check. No challenge requires committed offsets to survive a crash.
     pub fn forget_node(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
-            commit.node = commit.node.filter(|receiver| *receiver != node);
+            if commit.node == Some(node) {
+                commit.node = None;
+            }
         }
     }
 }
@@ -234,27 +268,20 @@ impl Audit for LostCommits {
     /// leader. The check tolerates this, because the only consequence is that consumers read some messages again.
     fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         let nodes = &run.settings.nodes;
-        let faults = &run.faults;
-        let is_explained_by_fault = move |Regression { commit, at, .. }: &Regression| {
-            let overlaps = |fault: &FaultInterval| fault.overlaps(commit.requested_at, *at);
-            nodes.len() > 1 && faults.iter().any(overlaps)
-        };
-        let regressions = self.regressions.iter();
-        regressions.filter(move |(_, (_, first))| !is_explained_by_fault(first)).map(|(&node, (count, regression))| {
-            let Regression { key, commit, listed_offset, at, .. } = regression;
-            let listed_offset = listed_offset.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
-            Warning {
-                kind: WarningKind::CommittedOffsetLost,
-                node: Some(nodes[node].clone()),
-                count: *count,
-                first: format!(
-                    "{} acknowledged the commit of offset {} for key {key} at {}, but listed {listed_offset} at {}",
-                    nodes[node],
-                    commit.offset,
-                    format_seconds(commit.acknowledged_at.unwrap_or_default()),
-                    format_seconds(*at)
-                ),
+        let mut warnings = Vec::new();
+        for (&node, (count, first)) in &self.regressions {
+            let overlaps =
+                |fault: &FaultInterval| fault.overlaps(first.commit.requested_at, first.at);
+            let is_explained_by_fault = nodes.len() > 1 && run.faults.iter().any(overlaps);
+            if !is_explained_by_fault {
+                warnings.push(Warning {
+                    kind: WarningKind::CommittedOffsetLost,
+                    node: Some(nodes[node].clone()),
+                    count: *count,
+                    first: first.describe(&nodes[node]),
+                });
             }
-        }).collect()
+        }
+        warnings
     }
 }

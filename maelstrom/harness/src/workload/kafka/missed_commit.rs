@@ -37,11 +37,11 @@ impl MissedCommit {
                 audit.forget_node(node);
             }
             match table.ends(row).map(role) {
-                [EndpointRole::Client, _] => rows.extend(
-                    audit
-                        .record_request(at, row.src, row.dest, body)
-                        .map(|id| (id, index)),
-                ),
+                [EndpointRole::Client, _] => {
+                    if let Some(id) = audit.record_request(at, row.src, row.dest, body) {
+                        rows.insert(id, index);
+                    }
+                }
                 [_, EndpointRole::Client] => audit.record_reply(at, row.dest, body),
                 _ => {}
             }
@@ -57,13 +57,18 @@ impl MissedCommit {
         let mut commits = Vec::new();
         let mut listings = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {
-            let is_probe =
-                row.operation.is_none() && role(table.ends(row)[0]) == EndpointRole::Client;
-            let has_arrived = |reply: &usize| table.rows[*reply].received_us.is_some();
-            let Some(reply) = row.answer.filter(|reply| is_probe && has_arrived(reply)) else {
+            let [sender, _] = table.ends(row);
+            let is_probe = row.operation.is_none() && role(sender) == EndpointRole::Client;
+            if !is_probe {
+                continue;
+            }
+            let Some(reply) = row.answer.map(|reply| &table.rows[reply]) else {
                 continue;
             };
-            match [row, &table.rows[reply]].map(|row| Message::parse(table.body(row))) {
+            if reply.received_us.is_none() {
+                continue;
+            }
+            match [row, reply].map(|row| Message::parse(table.body(row))) {
                 [Some(Message::CommitOffsets { offsets, .. }), Some(_)] => {
                     commits.extend(offsets.into_iter().map(|commit| (commit, index)))
                 }
@@ -81,7 +86,8 @@ impl MissedCommit {
         }
         commits.into_iter().find_map(|((key, offset), commit)| {
             let &(listed, listing) = listings.get(&key)?;
-            (listed < Some(offset)).then_some(MissedCommit {
+            let is_missed = listed.is_none_or(|listed| listed < offset);
+            is_missed.then_some(MissedCommit {
                 key,
                 offset,
                 requests: [commit, listing],

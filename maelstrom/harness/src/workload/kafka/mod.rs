@@ -93,10 +93,13 @@ impl Workload for Kafka {
     /// Converts a `send` request into an operation, and returns `None` for any other request. A `poll` operation
     /// depends on how far the client has already read, so it cannot be derived from a single request.
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
+        if request["type"] != "send" {
+            return None;
+        }
         let key = request.get("key")?.as_str()?;
         let message = request.get("msg")?;
         let fields = [key.into(), Value::from_json(message)];
-        (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", fields)))
+        Some(Invocation::new("send", micro_op_value("send", fields)))
     }
 
     fn check_reply(

@@ -7,6 +7,9 @@ use std::collections::btree_map::Entry;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
+/// A placeholder that is lower than every valid offset.
+const NO_OFFSET: i64 = -1;
+
 /// The key of a log. The workload generates numeric keys, but a request that the user writes by hand may use any
 /// string.
 pub(super) type Key = Value;
@@ -25,9 +28,9 @@ pub(super) struct OffsetTracker {
 /// polled offset catches up with the sent offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KeyProgress {
-    /// The highest offset that a send returned, or -1 if there is none.
+    /// The highest offset that a send returned, or `NO_OFFSET` if there is none.
     pub sent: i64,
-    /// The highest offset that a poll returned, or -1 if there is none.
+    /// The highest offset that a poll returned, or `NO_OFFSET` if there is none.
     pub polled: i64,
 }
 
@@ -35,10 +38,22 @@ impl OffsetTracker {
     /// Updates the offsets from a history entry.
     pub fn observe(&mut self, operation: &Operation) {
         for (key, sent) in highest_offsets(operation, "send") {
-            self.record_progress(key, KeyProgress { sent, polled: -1 });
+            self.record_progress(
+                key,
+                KeyProgress {
+                    sent,
+                    polled: NO_OFFSET,
+                },
+            );
         }
         for (key, polled) in highest_offsets(operation, "poll") {
-            self.record_progress(key, KeyProgress { sent: -1, polled });
+            self.record_progress(
+                key,
+                KeyProgress {
+                    sent: NO_OFFSET,
+                    polled,
+                },
+            );
         }
     }
 
@@ -47,7 +62,7 @@ impl OffsetTracker {
     /// Removing the key also discards its polled offset. So if a message is polled first and its send is acknowledged
     /// later, the message counts as unseen. Maelstrom behaves the same way.
     fn record_progress(&mut self, key: Key, update: KeyProgress) {
-        let highest = self.highest.entry(key.clone()).or_insert(-1);
+        let highest = self.highest.entry(key.clone()).or_insert(NO_OFFSET);
         *highest = (*highest).max(update.sent).max(update.polled);
         match self.unseen.entry(key) {
             Entry::Occupied(mut entry) => {

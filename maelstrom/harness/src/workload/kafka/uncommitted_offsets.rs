@@ -58,7 +58,7 @@ impl UncommittedOffsets {
         {
             for (key, offset) in offsets {
                 let highest_commit = self.highest_commits.get(&key).copied();
-                if Some(offset) > highest_commit {
+                if highest_commit.is_none_or(|highest| offset > highest) {
                     self.suspects.push(Listing {
                         node,
                         at,
@@ -120,28 +120,12 @@ impl UncommittedListing {
         history: &History,
         workload: Decoder<'_>,
     ) -> Option<UncommittedListing> {
-        let mut audit = UncommittedOffsets::default();
         let logs = message_offsets(history, workload);
-        let (reply, listing) = table.rows.iter().enumerate().find_map(|(index, row)| {
-            match table.ends(row).map(role) {
-                [EndpointRole::Client, _] => audit.record_request(table.body(row)),
-                [_, EndpointRole::Client] if row.src == node => {
-                    let at = Duration::from_micros(row.sent_us.max(0) as u64);
-                    audit.record_reply(at, node, table.body(row));
-                }
-                _ => {}
-            }
-            let listing = audit
-                .suspects
-                .drain(..)
-                .find(|suspect| suspect.skipped_offset(&logs).is_some())?;
-            Some((index, listing))
-        })?;
+        let (reply, listing) = first_skipping_reply(node, table, &logs)?;
         let earlier_rows = &table.rows[..reply];
         let commit = earlier_rows.iter().position(|row| {
-            role(table.ends(row)[0]) == EndpointRole::Client
-                && matches!(Message::parse(table.body(row)), Some(Message::CommitOffsets { offsets, .. })
-                    if offsets.get(&listing.key).is_some_and(|offset| Some(*offset) == listing.highest_commit))
+            let [sender, _] = table.ends(row);
+            role(sender) == EndpointRole::Client && listing.is_highest_commit(table.body(row))
         });
         Some(UncommittedListing {
             request: earlier_rows
@@ -154,13 +138,48 @@ impl UncommittedListing {
     }
 }
 
+/// Returns the row of the first reply from `node` whose listed offset skips a message, and that
+/// offset's listing.
+fn first_skipping_reply(
+    node: usize,
+    table: &MessageTable,
+    logs: &Logs<'_>,
+) -> Option<(usize, Listing)> {
+    let mut audit = UncommittedOffsets::default();
+    for (index, row) in table.rows.iter().enumerate() {
+        match table.ends(row).map(role) {
+            [EndpointRole::Client, _] => audit.record_request(table.body(row)),
+            [_, EndpointRole::Client] if row.src == node => {
+                let at = Duration::from_micros(row.sent_us.max(0) as u64);
+                audit.record_reply(at, node, table.body(row));
+            }
+            _ => {}
+        }
+        for suspect in audit.suspects.drain(..) {
+            if suspect.skipped_offset(logs).is_some() {
+                return Some((index, suspect));
+            }
+        }
+    }
+    None
+}
+
 impl Listing {
+    /// Returns whether `request` commits this key at the offset `highest_commit`.
+    fn is_highest_commit(&self, request: &str) -> bool {
+        let Some(Message::CommitOffsets { offsets, .. }) = Message::parse(request) else {
+            return false;
+        };
+        self.highest_commit
+            .is_some_and(|highest| offsets.get(&self.key) == Some(&highest))
+    }
+
     /// Returns the offset of the first uncommitted message before the listed offset.
     fn skipped_offset(&self, logs: &Logs<'_>) -> Option<i64> {
         logs.get(self.key.as_str())?
             .range(..self.offset)
             .copied()
-            .find(|offset| Some(*offset) > self.highest_commit)
+            .find(|offset| self.highest_commit.is_none_or(|highest| *offset > highest))
     }
 
     fn warning(&self, node: &str, skipped_offset: i64) -> Warning {

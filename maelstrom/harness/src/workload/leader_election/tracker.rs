@@ -29,6 +29,23 @@ impl LeaderTracker {
             last_replies,
         }
     }
+
+    /// Returns the nodes that recently named themselves as the leader, with their terms. The list
+    /// is sorted by term.
+    fn recent_claims(&self, now: Duration) -> Vec<(&String, i64)> {
+        let mut claims = Vec::new();
+        for (node, reply) in &self.last_replies {
+            let is_recent = reply.at + REPLY_AGE_MAX >= now;
+            if is_recent
+                && let Some((leader, term)) = &reply.reported_leader
+                && leader == node
+            {
+                claims.push((node, *term));
+            }
+        }
+        claims.sort_by_key(|(_, term)| *term);
+        claims
+    }
 }
 
 impl Tracker for LeaderTracker {
@@ -60,17 +77,7 @@ impl Tracker for LeaderTracker {
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        let recent_replies = self
-            .last_replies
-            .iter()
-            .filter(|(_, reply)| reply.at + REPLY_AGE_MAX >= now);
-        let mut claims: Vec<(&String, &i64)> = recent_replies
-            .filter_map(|(node, reply)| {
-                let (leader, term) = reply.reported_leader.as_ref()?;
-                (leader == node).then_some((node, term))
-            })
-            .collect();
-        claims.sort_by_key(|(_, term)| **term);
+        let claims = self.recent_claims(now);
         let title = match &claims[..] {
             [] => "No node leads".to_owned(),
             [(leader, term)] => format!("{leader} leads in term {term}"),

@@ -194,9 +194,12 @@ impl Generator for RegisterGenerator {
             return Next::Wait(None);
         };
         let (readers, writers) = group.split_readers_and_writers(&self.readers);
-        let is_read = match (has_free_thread(&readers), has_free_thread(&writers)) {
-            (true, true) => context.rng.random_bool(0.5),
-            (readers_free, _) => readers_free,
+        let can_read = has_free_thread(&readers);
+        let can_write = has_free_thread(&writers);
+        let is_read = if can_read && can_write {
+            context.rng.random_bool(0.5)
+        } else {
+            can_read
         };
         let candidates = if is_read { readers } else { writers };
         let thread = context

@@ -18,11 +18,17 @@ pub(super) struct FinalReads {
     nodes: Vec<String>,
     product_count: u64,
     order_ids: OrderIds,
-    /// For each node, the reads that have yet to be sent, with their attempt numbers. This is `None` until the phase
-    /// starts.
-    remaining_reads: Option<Vec<VecDeque<(Invocation, u32)>>>,
-    /// For each thread, the read that is in flight, with its attempt number.
-    in_flight: Vec<Option<(Invocation, u32)>>,
+    /// For each node, the reads that have yet to be sent. This is `None` until the phase starts.
+    remaining_reads: Option<Vec<VecDeque<Read>>>,
+    /// For each thread, the read that is in flight.
+    in_flight: Vec<Option<Read>>,
+}
+
+#[derive(Clone)]
+struct Read {
+    invocation: Invocation,
+    /// The number of this attempt, counting from 1.
+    attempt: u32,
 }
 
 impl FinalReads {
@@ -36,13 +42,10 @@ impl FinalReads {
         }
     }
 
-    fn initial_reads(&self) -> VecDeque<(Invocation, u32)> {
-        let final_read = |f: &'static str, key: &'static str, name: String| {
-            let attempt_number = 1;
-            (
-                invocation_with_fields(f, [(key, name.into())]).with("final?", true),
-                attempt_number,
-            )
+    fn initial_reads(&self) -> VecDeque<Read> {
+        let final_read = |f: &'static str, key: &'static str, name: String| Read {
+            invocation: invocation_with_fields(f, [(key, name.into())]).with("final?", true),
+            attempt: 1,
         };
         let order_ids = self.order_ids.borrow();
         let statuses = order_ids
@@ -71,7 +74,7 @@ impl Generator for FinalReads {
         for thread in free_threads {
             // Threads are assigned to nodes round-robin.
             if let Some(read) = remaining_reads[thread % node_count].pop_front() {
-                let invocation = read.0.clone();
+                let invocation = read.invocation.clone();
                 self.in_flight[thread] = Some(read);
                 return Next::invoke(
                     thread,
@@ -88,23 +91,23 @@ impl Generator for FinalReads {
     }
 
     fn observe(&mut self, operation: &Operation) {
-        let (Process::Client(process), true) = (operation.process, operation.kind != Kind::Invoke)
-        else {
+        let Process::Client(process) = operation.process else {
             return;
         };
-        if !READ_FUNCTIONS.contains(&&*operation.f) {
+        if operation.kind == Kind::Invoke || !READ_FUNCTIONS.contains(&&*operation.f) {
             return;
         }
         // A process number is its thread number plus a multiple of the thread count.
         let thread = (process % self.in_flight.len() as u64) as usize;
-        let Some((read, attempts)) = self.in_flight[thread].take() else {
+        let Some(mut read) = self.in_flight[thread].take() else {
             return;
         };
         let is_retryable = operation.kind != Kind::Ok && operation.exception.is_none();
-        if is_retryable && attempts < MAX_ATTEMPTS {
+        if is_retryable && read.attempt < MAX_ATTEMPTS {
             let remaining_reads = self.remaining_reads.as_mut().expect("the phase has begun");
             let node = thread % remaining_reads.len();
-            remaining_reads[node].push_back((read, attempts + 1));
+            read.attempt += 1;
+            remaining_reads[node].push_back(read);
         }
     }
 }

@@ -92,6 +92,7 @@ impl TrafficGenerator {
         {
             return retry;
         }
+        // The mix is 55% orders, 20% payments, 5% restocks and 20% reads.
         match rng.random_range(0..100) {
             0..55 => self.sample_order(rng),
             55..75 => self.sample_payment(rng),
@@ -111,7 +112,10 @@ impl TrafficGenerator {
         } else {
             &self.known_outcome_ops
         };
-        let index = (!candidates.is_empty()).then(|| rng.random_range(0..candidates.len()))?;
+        if candidates.is_empty() {
+            return None;
+        }
+        let index = rng.random_range(0..candidates.len());
         Some(candidates[index].clone())
     }
 
@@ -127,13 +131,7 @@ impl TrafficGenerator {
                 id
             }
         };
-        let mut lines: Vec<(String, u64)> = Vec::new();
-        for _ in 0..rng.random_range(1..=self.max_lines) {
-            let product = self.sample_product(rng);
-            if lines.iter().all(|(other, _)| *other != product) {
-                lines.push((product, rng.random_range(1..=MAX_QUANTITY)));
-            }
-        }
+        let lines = self.sample_lines(rng);
         for (product, _) in &lines {
             if !self.stocked_products.contains(product) {
                 let restock = self.sample_restock(product.clone(), rng);
@@ -149,6 +147,18 @@ impl TrafficGenerator {
         self.queued_ops
             .pop_front()
             .expect("the order was just added")
+    }
+
+    /// Samples the product and the quantity of each line of an order. No product appears twice.
+    fn sample_lines(&self, rng: &mut ChaCha8Rng) -> Vec<(String, u64)> {
+        let mut lines: Vec<(String, u64)> = Vec::new();
+        for _ in 0..rng.random_range(1..=self.max_lines) {
+            let product = self.sample_product(rng);
+            if lines.iter().all(|(other, _)| *other != product) {
+                lines.push((product, rng.random_range(1..=MAX_QUANTITY)));
+            }
+        }
+        lines
     }
 
     fn new_order_id(&mut self) -> String {
@@ -211,6 +221,8 @@ impl TrafficGenerator {
         invocation_with_fields("restock", fields)
     }
 
+    /// Returns a `status` with probability 1/2, and otherwise a `stock` or a `statistics`. Before
+    /// the first order, `stock` takes the place of `status`.
     fn sample_read(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
         let order_ids = self.order_ids.borrow();
         let recent_ids = &order_ids[order_ids.len().saturating_sub(MAX_RECENT_ORDERS)..];

@@ -40,11 +40,14 @@ pub(super) fn operations(access: Access, node: &str, settings: &Settings) -> Vec
             // An order has one line item per product. The products are those of `key` and `key ^ 1`. If both keys map
             // to the same product, the order has only one line item.
             let line_item = |key: u64| Value::vector([product_of(key), 1_u64.into()]);
-            let keys = [key, key ^ 1];
-            let item_count = 1 + usize::from(product_of(keys[0]) != product_of(keys[1]));
-            let line_items = Value::vector(keys.into_iter().take(item_count).map(line_item));
+            let other_key = key ^ 1;
+            let mut line_items = vec![line_item(key)];
+            if product_of(other_key) != product_of(key) {
+                line_items.push(line_item(other_key));
+            }
             let order = ("order", format!("o{id}").into());
-            invocation_with_fields("order", [order, ("lines", line_items), node])
+            let lines = ("lines", Value::vector(line_items));
+            invocation_with_fields("order", [order, lines, node])
         }
     };
     vec![operation]

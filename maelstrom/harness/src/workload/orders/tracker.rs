@@ -39,7 +39,10 @@ impl Tracker for StockTracker {
                 let product = self.products.entry(product.to_owned()).or_default();
                 product.last_read = Some((stock_level, node.to_owned()));
             }
-            ("restock", Some(product)) if self.mark_counted("restock", string_field("restock")) => {
+            ("restock", Some(product)) => {
+                if !self.mark_counted("restock", string_field("restock")) {
+                    return;
+                }
                 let product = self.products.entry(product.to_owned()).or_default();
                 product.restocked += int_field("quantity").unwrap_or_default();
             }
@@ -62,6 +65,7 @@ impl Tracker for StockTracker {
 
     fn table(&mut self, _: Duration) -> Option<Table> {
         let mut products: Vec<(&String, &Product)> = self.products.iter().collect();
+        // Sort by length first, so that `p2` precedes `p10`.
         products.sort_by_key(|(name, _)| (name.len(), *name));
         let rows = products
             .into_iter()

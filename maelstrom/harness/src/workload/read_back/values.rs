@@ -48,9 +48,14 @@ impl ValuesQuery {
         let mut keys = BTreeSet::new();
         let mut entries = BTreeSet::new();
         for result in self.reader.results(read) {
+            let Some(key) = result.key_number() else {
+                continue;
+            };
             for value in self.model.values_in(result.value) {
-                keys.extend(result.key_number());
-                entries.extend(result.key_number().zip(as_integer(value)));
+                keys.insert(key);
+                if let Some(value) = as_integer(value) {
+                    entries.insert((key, value));
+                }
             }
         }
         let is_visible = |(key, write): &(i64, Write)| {
@@ -78,13 +83,11 @@ impl Query for ValuesQuery {
 
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
         let code = reply["code"].as_i64().map(ErrorCode::from);
+        let is_missing_register =
+            self.model == DataModel::Registers && code == Some(ErrorCode::KeyDoesNotExist);
         let missing = match self.reader.complete(node, reply) {
             Some(read) => self.missing_from(&read),
-            None if self.model == DataModel::Registers
-                && code == Some(ErrorCode::KeyDoesNotExist) =>
-            {
-                (0..self.acked_writes.len()).collect()
-            }
+            None if is_missing_register => (0..self.acked_writes.len()).collect(),
             None => return false,
         };
         self.missing.insert(node, missing);

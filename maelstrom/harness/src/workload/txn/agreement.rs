@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
+use crate::history::Operation;
 use crate::warning::{Warning, WarningKind, short_excerpt};
 use crate::workload::read_back::{KeyWrites, Query, Reader, describe_missing};
 use crate::workload::{DataModel, as_integer};
@@ -24,6 +25,18 @@ impl AgreementQuery {
             keys: keys.iter().copied().cloned().collect(),
             values: BTreeMap::new(),
         }
+    }
+
+    /// Returns the value of `key` in a completed read, or `None` if the read omits the key.
+    fn value_in(&self, read: &Operation, key: i64) -> Option<Json> {
+        let result = self
+            .reader
+            .results(read)
+            .find(|result| result.key_number() == Some(key))?;
+        Some(match as_integer(result.value) {
+            Some(integer) => Json::from(integer),
+            None => result.value.to_plain_json(),
+        })
     }
 
     /// Returns each node's value for the key `keys[position]`, as `(node index, value)` pairs. Omits the nodes that
@@ -55,13 +68,7 @@ impl Query for AgreementQuery {
         let Some(read) = self.reader.complete(node, reply) else {
             return false;
         };
-        let values = self.keys.iter().map(|key| {
-            let mut results = self.reader.results(&read);
-            let value = results
-                .find(|result| result.key_number() == Some(key.key))?
-                .value;
-            Some(as_integer(value).map_or_else(|| value.to_plain_json(), Json::from))
-        });
+        let values = self.keys.iter().map(|key| self.value_in(&read, key.key));
         let Some(values) = values.collect() else {
             return false;
         };
@@ -97,10 +104,10 @@ impl Query for AgreementQuery {
                 describe_missing(DataModel::TxnRegisters, nodes, key, last_write.value)
             }
             None => {
-                let first = self.values_at(position).next()?;
+                let first @ (_, first_value) = self.values_at(position).next()?;
                 let other = self
                     .values_at(position)
-                    .find(|(_, value)| *value != first.1)?;
+                    .find(|(_, value)| *value != first_value)?;
                 format!("{} and {} for key {key}", describe(first), describe(other))
             }
         };

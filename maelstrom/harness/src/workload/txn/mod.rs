@@ -224,6 +224,9 @@ impl Workload for TxnRwRegister {
 /// Converts a request such as `{"type": "txn", "txn": [["r", 3, null]]}` into an invocation. Returns `None` if the
 /// request is not a well-formed transaction.
 fn invocation_from_request(request: &Json) -> Option<Invocation> {
+    if request["type"] != "txn" {
+        return None;
+    }
     let micro_ops: Option<_> = request
         .get("txn")?
         .as_array()?
@@ -233,7 +236,7 @@ fn invocation_from_request(request: &Json) -> Option<Invocation> {
             _ => None,
         })
         .collect();
-    (request["type"] == "txn").then_some(Invocation::new("txn", Value::Vector(micro_ops?)))
+    Some(Invocation::new("txn", Value::Vector(micro_ops?)))
 }
 
 fn effects(transaction: &Operation) -> Vec<Effect<'_>> {
@@ -319,8 +322,9 @@ impl KeyType {
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {
             return Err(malformed("a micro-operation must be [f, key, value]"));
         };
+        let is_list = value.is_array() || value.is_null();
         match f.as_str() {
-            Some("r") if self == KeyType::List && !(value.is_array() || value.is_null()) => {
+            Some("r") if self == KeyType::List && !is_list => {
                 Err(malformed("a read must yield a list or null"))
             }
             Some(f) if f == "r" || f == self.write_function() => Ok(micro_op_to_edn(f, key, value)),

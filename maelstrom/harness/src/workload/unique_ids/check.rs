@@ -18,6 +18,9 @@ const MAX_LISTED_DUPLICATES: usize = 48;
 /// The maximum number of duplicate IDs to show as examples in an explanation.
 const MAX_EXAMPLES: usize = 8;
 
+/// The maximum number of operations to cite for each of those examples.
+const MAX_CITATIONS: usize = 3;
+
 /// The result of the unique-ids checker.
 #[derive(Clone, Debug)]
 pub struct UniqueIdsAnalysis {
@@ -76,7 +79,8 @@ fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, V
         let versus_min = compare_ids(id, min_id).ok_or_else(|| unordered(min_id))?;
         let versus_max = compare_ids(id, max_id).ok_or_else(|| unordered(max_id))?;
         let min_id = if versus_min.is_lt() { id } else { min_id };
-        range = Some((min_id, if versus_max.is_gt() { id } else { max_id }));
+        let max_id = if versus_max.is_gt() { id } else { max_id };
+        range = Some((min_id, max_id));
     }
     Ok(range.map(|(min_id, max_id)| (min_id.clone(), max_id.clone())))
 }
@@ -86,7 +90,9 @@ fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, V
 /// compared.
 fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
-        (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
+        (Value::Nil, Value::Nil) => Some(Ordering::Equal),
+        (Value::Nil, _) => Some(Ordering::Less),
+        (_, Value::Nil) => Some(Ordering::Greater),
         (Value::Int(a), Value::Float(b)) => (a.get() as f64).partial_cmp(&b.0),
         (Value::BigInt(a), Value::Float(b)) => a.to_f64().partial_cmp(&b.0),
         (Value::Float(_), Value::Int(_) | Value::BigInt(_)) => {
@@ -100,9 +106,13 @@ fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
         | (Value::Symbol(_), Value::Symbol(_)) => Some(a.cmp(b)),
         (Value::Vector(a), Value::Vector(b)) if a.len() != b.len() => Some(a.len().cmp(&b.len())),
         (Value::Vector(a), Value::Vector(b)) => {
-            let orderings = a.iter().zip(b.iter()).map(|(a, b)| compare_ids(a, b));
-            let mut differences = orderings.filter(|ordering| *ordering != Some(Ordering::Equal));
-            differences.next().unwrap_or(Some(Ordering::Equal))
+            for (a, b) in a.iter().zip(b.iter()) {
+                let ordering = compare_ids(a, b)?;
+                if ordering.is_ne() {
+                    return Some(ordering);
+                }
+            }
+            Some(Ordering::Equal)
         }
         _ => None,
     }
@@ -110,18 +120,10 @@ fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
 
 fn explain(unordered: Option<&Unordered>, duplicate_groups: &[&[&Operation]]) -> Option<String> {
     let mut lines = Vec::new();
-    let examples = duplicate_groups.iter().map(|ops| {
-        let id = &ops[0].value;
-        let occurrences = ops.len();
-        let citations: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
-        let ellipsis = if occurrences > 3 { ", …" } else { "" };
-        format!(
-            "{id}, {occurrences} times: to {}{ellipsis}",
-            citations.join(", ")
-        )
-    });
-    if let count @ 1.. = duplicate_groups.len() {
-        let examples = indented(examples, MAX_EXAMPLES);
+    if !duplicate_groups.is_empty() {
+        let count = duplicate_groups.len();
+        let descriptions = duplicate_groups.iter().map(|ops| describe_duplicate(ops));
+        let examples = indented(descriptions, MAX_EXAMPLES);
         lines.push(format!("ids handed out more than once: {count}{examples}"));
     }
     if let Some(unordered) = unordered {
@@ -135,6 +137,22 @@ fn explain(unordered: Option<&Unordered>, duplicate_groups: &[&[&Operation]]) ->
         ));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// Describes the operations that received the same ID.
+fn describe_duplicate(ops: &[&Operation]) -> String {
+    let id = &ops[0].value;
+    let occurrences = ops.len();
+    let citations: Vec<_> = ops.iter().take(MAX_CITATIONS).map(|op| cite(op)).collect();
+    let ellipsis = if occurrences > MAX_CITATIONS {
+        ", …"
+    } else {
+        ""
+    };
+    format!(
+        "{id}, {occurrences} times: to {}{ellipsis}",
+        citations.join(", ")
+    )
 }
 
 impl fmt::Display for Unordered {

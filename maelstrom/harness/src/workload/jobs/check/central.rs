@@ -105,24 +105,40 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
             waiting.insert(policy.sort_key(job), job);
             next_job += 1;
         }
-        loop {
-            let long_job_count = running
-                .iter()
-                .filter(|running_job| running_job.is_long)
-                .count();
-            let allows_long_job = long_job_count < policy.max_long_job_slots(pool.slots.len());
-            let Some((job, is_long)) = waiting.peek(allows_long_job) else {
-                break;
-            };
-            let Some((slot, end)) = choose_slot(job, now, &running, &pool) else {
-                break;
-            };
-            waiting.list_mut(is_long).pop();
-            running.push(RunningJob { slot, end, is_long });
-            let service_time = job.work_secs * pool.slots[slot].slowness;
-            slowdowns.push((end - job.arrival) / service_time);
+        while let Some(slowdown) = start_next_job(now, &mut waiting, &mut running, &pool, policy) {
+            slowdowns.push(slowdown);
         }
     }
+}
+
+/// Moves the next waiting job to a free slot, and returns the slowdown that the job will have.
+/// Returns `None` if no job should start now.
+fn start_next_job(
+    now: f64,
+    waiting: &mut WaitQueue,
+    running: &mut Vec<RunningJob>,
+    pool: &Pool,
+    policy: Policy,
+) -> Option<f64> {
+    let long_job_count = running
+        .iter()
+        .filter(|running_job| running_job.is_long)
+        .count();
+    let allows_long_job = long_job_count < policy.max_long_job_slots(pool.slots.len());
+    let job = waiting.peek(allows_long_job)?;
+    let (slot, end) = choose_slot(job, now, running, pool)?;
+    waiting.list_for(job).pop();
+    running.push(RunningJob {
+        slot,
+        end,
+        is_long: is_long(job),
+    });
+    let service_time = job.work_secs * pool.slots[slot].slowness;
+    Some((end - job.arrival) / service_time)
+}
+
+fn is_long(job: Job) -> bool {
+    job.units > LONG_JOB_THRESHOLD
 }
 
 /// Finds the slot on which the job would finish soonest, and returns `(slot, finish time)`. Returns `None` if that slot
@@ -150,8 +166,8 @@ struct WaitQueue {
 }
 
 impl WaitQueue {
-    fn list_mut(&mut self, is_long: bool) -> &mut Vec<(f64, Job)> {
-        if is_long {
+    fn list_for(&mut self, job: Job) -> &mut Vec<(f64, Job)> {
+        if is_long(job) {
             &mut self.long
         } else {
             &mut self.short
@@ -163,22 +179,24 @@ impl WaitQueue {
     }
 
     fn insert(&mut self, key: f64, job: Job) {
-        let list = self.list_mut(job.units > LONG_JOB_THRESHOLD);
+        let list = self.list_for(job);
         let index = list.partition_point(|(other, _)| *other > key);
         list.insert(index, (key, job));
     }
 
-    /// Returns the job to start next, and whether it is long. If `allows_long_job` is false, considers only short jobs.
-    fn peek(&self, allows_long_job: bool) -> Option<(Job, bool)> {
-        let short = self.short.last().map(|entry| (entry, false));
+    /// Returns the job to start next. If `allows_long_job` is false, considers only short jobs.
+    fn peek(&self, allows_long_job: bool) -> Option<Job> {
+        let short = self.short.last();
         let long = if allows_long_job {
-            self.long.last().map(|entry| (entry, true))
+            self.long.last()
         } else {
             None
         };
-        let candidates = short.into_iter().chain(long);
-        let best = candidates.min_by(|((a, _), _), ((b, _), _)| a.total_cmp(b));
-        best.map(|((_, job), is_long)| (*job, is_long))
+        let (_, job) = [short, long]
+            .into_iter()
+            .flatten()
+            .min_by(|(a, _), (b, _)| a.total_cmp(b))?;
+        Some(*job)
     }
 }
 

@@ -32,6 +32,12 @@ impl<'a> Job<'a> {
         completion.value.get("worker")?.as_str()
     }
 
+    /// Returns whether the node replied with a definite error.
+    fn was_refused(&self) -> bool {
+        self.completion
+            .is_some_and(|completion| completion.kind == Kind::Fail)
+    }
+
     /// Returns the job's completion time, or its invocation time if it never completed.
     pub fn end(&self) -> Duration {
         self.completion.unwrap_or(self.invocation).time
@@ -65,10 +71,7 @@ impl<'a> JobLog<'a> {
                     // Record only a job's first attempt, because a retry merely gets the cached result. If the first
                     // attempt was refused, record the retry instead.
                     let first_attempt = log.jobs.entry(job.id).or_insert(job);
-                    if first_attempt
-                        .completion
-                        .is_some_and(|completion| completion.kind == Kind::Fail)
-                    {
+                    if first_attempt.was_refused() {
                         *first_attempt = job;
                     }
                 }
@@ -86,11 +89,11 @@ impl<'a> JobLog<'a> {
 
     /// Returns whether the job's reply names a worker, and that worker's final report lists the job.
     pub fn is_confirmed(&self, job: &Job<'_>) -> bool {
-        let executors = self.execution_counts.get(job.id);
-        executors.is_some_and(|executors| {
-            job.worker()
-                .is_some_and(|worker| executors.contains_key(worker))
-        })
+        let (Some(worker), Some(executors)) = (job.worker(), self.execution_counts.get(job.id))
+        else {
+            return false;
+        };
+        executors.contains_key(worker)
     }
 
     fn add_final_report(&mut self, node: &'a str, reply: &'a Operation) {
@@ -101,12 +104,8 @@ impl<'a> JobLog<'a> {
                 && let (Some(job), Some(count)) = (job.as_str(), count.as_int())
                 && count > 0
             {
-                *self
-                    .execution_counts
-                    .entry(job)
-                    .or_default()
-                    .entry(node)
-                    .or_default() += count as u64;
+                let counts_by_worker = self.execution_counts.entry(job).or_default();
+                *counts_by_worker.entry(node).or_default() += count as u64;
             }
         }
     }
@@ -117,17 +116,21 @@ const MAX_MESSAGE_DELAY: Duration = Duration::from_secs(2);
 
 /// The faults of a run, which can explain lost or repeated jobs.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Faults(Vec<FaultInterval>);
+pub(super) struct Faults {
+    intervals: Vec<FaultInterval>,
+}
 
 impl Faults {
     pub fn from_history(history: &History) -> Faults {
-        Faults(fault_intervals(history))
+        Faults {
+            intervals: fault_intervals(history),
+        }
     }
 
     /// Returns whether a fault affected the node between `from` and `to`. A fault that delays messages is considered
     /// active until those messages have arrived.
     pub fn affected_between(&self, node: &str, from: Duration, to: Duration) -> bool {
-        self.0.iter().any(|fault| {
+        self.intervals.iter().any(|fault| {
             let delay = match &*fault.name {
                 "delays" | "latency spike" => MAX_MESSAGE_DELAY,
                 _ => Duration::ZERO,
@@ -138,14 +141,14 @@ impl Faults {
 
     /// Returns whether the node was killed after `from`. A killed node forgets which jobs it has executed.
     pub fn was_killed_since(&self, node: &str, from: Duration) -> bool {
-        let mut kills = self.0.iter().filter(|fault| fault.name == "kill");
+        let mut kills = self.intervals.iter().filter(|fault| fault.name == "kill");
         kills.any(|kill| kill.affects(node) && kill.from >= from)
     }
 
     /// Returns every change in a node's speed as `(time, node, new slowness factor)`. The node's service times are
     /// multiplied by the factor, so 1 means full speed.
     pub fn speed_changes(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
-        self.0.iter().flat_map(|fault| {
+        self.intervals.iter().flat_map(|fault| {
             let slowdowns = slowed_nodes(fault).map(|(node, factor)| (fault.from, node, factor));
             slowdowns.chain(slowed_nodes(fault).map(|(node, _)| (fault.to, node, 1.0)))
         })
@@ -164,7 +167,7 @@ impl Faults {
         arrival: Duration,
         completion_time: Duration,
     ) -> f64 {
-        let factors = self.0.iter().filter_map(|fault| {
+        let factors = self.intervals.iter().filter_map(|fault| {
             let (_, factor) = slowed_nodes(fault).find(|(name, _)| *name == node)?;
             let start = completion_time.checked_sub(service_time.mul_f64(factor))?;
             (start >= arrival && fault.from <= start && start < fault.to).then_some(factor)
@@ -196,30 +199,23 @@ pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults
         };
         let is_verifiable = log.final_reports.contains_key(worker)
             && !faults.was_killed_since(worker, job.invocation.time);
-        let executors = log.execution_counts.get(job.id);
-        if !is_verifiable || executors.is_some_and(|executors| executors.contains_key(worker)) {
+        if !is_verifiable || log.is_confirmed(job) {
             continue;
         }
         let id = job.id;
         let units = job.units;
         let location = cite_without_process(completion);
         let acknowledgement = format!("acknowledged as run by {worker} ({location})");
-        let (examples, text) = match executors {
-            None => (
-                &mut lost,
-                format!("job {id} of {units} units was {acknowledgement}, which did not run it"),
-            ),
-            Some(executors) => {
-                let executors: Vec<&str> = executors.keys().copied().collect();
-                let executors = executors.join(", ");
-                (
-                    &mut wrong_worker,
-                    format!("job {id} was {acknowledgement}, but was run by {executors}"),
-                )
-            }
-        };
         let operations = [completion.index, log.final_reports[worker].index];
-        examples.push(Example::new(text, operations));
+        if let Some(executors) = log.execution_counts.get(id) {
+            let names = Vec::from_iter(executors.keys().copied()).join(", ");
+            let text = format!("job {id} was {acknowledgement}, but was run by {names}");
+            wrong_worker.push(Example::new(text, operations));
+        } else {
+            let text =
+                format!("job {id} of {units} units was {acknowledgement}, which did not run it");
+            lost.push(Example::new(text, operations));
+        }
     }
     CATALOG.report(findings, "lost", lost);
     CATALOG.report(findings, "wrong-worker", wrong_worker);
@@ -242,35 +238,35 @@ pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, fa
             .completion
             .filter(|completion| completion.kind != Kind::Info)
             .map_or(Duration::MAX, |completion| completion.time);
-        if !executors
+        let is_excused = executors
             .keys()
-            .any(|worker| faults.affected_between(worker, job.invocation.time, end))
-        {
-            let descriptions = executors
-                .iter()
-                .map(|(worker, count)| match count {
-                    1 => format!("by {worker}"),
-                    _ => format!("{count} times by {worker}"),
-                })
-                .collect::<Vec<_>>()
-                .join(" and ");
-            examples.push(single_operation_example(
-                job.invocation,
-                &format!("job {id} was run {descriptions}"),
-            ));
+            .any(|worker| faults.affected_between(worker, job.invocation.time, end));
+        if !is_excused {
+            let text = format!("job {id} was run {}", describe_executions(executors));
+            examples.push(single_operation_example(job.invocation, &text));
         }
     }
     CATALOG.report(findings, "repeated", examples);
 }
 
+/// Returns a phrase such as `by n1 and 2 times by n2`.
+fn describe_executions(counts_by_worker: &BTreeMap<&str, u64>) -> String {
+    counts_by_worker
+        .iter()
+        .map(|(worker, count)| match count {
+            1 => format!("by {worker}"),
+            _ => format!("{count} times by {worker}"),
+        })
+        .collect::<Vec<_>>()
+        .join(" and ")
+}
+
 /// Reports jobs that ran although they were refused with a definite error.
 pub(super) fn report_refused_but_executed_jobs(findings: &mut Findings, log: &JobLog<'_>) {
-    let refused_jobs = log.jobs.values().filter(|job| {
-        let refusal = job
-            .completion
-            .filter(|completion| completion.kind == Kind::Fail);
-        refusal.is_some() && log.execution_counts.contains_key(job.id)
-    });
+    let refused_jobs = log
+        .jobs
+        .values()
+        .filter(|job| job.was_refused() && log.execution_counts.contains_key(job.id));
     let examples = refused_jobs.map(|job| {
         let text = format!("job {} was refused, but ran anyway", job.id);
         single_operation_example(job.invocation, &text)

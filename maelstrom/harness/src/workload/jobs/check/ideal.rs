@@ -35,6 +35,23 @@ pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     slowdowns
 }
 
+/// Returns the next time at which a job ends, a job arrives or a worker's speed changes. Returns
+/// `None` once no job is running and none will arrive.
+fn next_event_time(
+    now: f64,
+    active_jobs: &[ActiveJob],
+    next_job: Option<&Job>,
+    pool: &Pool,
+) -> Option<f64> {
+    let end_times = active_jobs
+        .iter()
+        .zip(&pool.slots)
+        .map(|(active_job, slot)| Some(now + active_job.remaining_work * slot.slowness));
+    let arrival = next_job.map(|job| job.arrival);
+    let job_event = earliest(end_times.chain([arrival]))?;
+    earliest([Some(job_event), pool.next_speed_change()])
+}
+
 /// Runs the jobs and returns their slowdowns in completion order. A job's service time depends only on the speed at
 /// which the job starts to run. The checker uses the same definition for the real nodes.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
@@ -50,35 +67,22 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
         for (active_job, slot) in active_jobs.iter().zip(&pool.slots) {
             initial_slowness[active_job.job_index].get_or_insert(slot.slowness);
         }
-        let running = active_jobs.iter().zip(&pool.slots);
-        let end_times =
-            running.map(|(active_job, slot)| Some(now + active_job.remaining_work * slot.slowness));
-        let arrival = jobs.get(next_job).map(|job| job.arrival);
-        let Some(event_time) = earliest(end_times.chain([arrival])) else {
+        let Some(event_time) = next_event_time(now, &active_jobs, jobs.get(next_job), &pool) else {
             return slowdowns;
         };
-        let event_time =
-            earliest([Some(event_time), pool.next_speed_change()]).expect("there is an event");
         for (active_job, slot) in active_jobs.iter_mut().zip(&pool.slots) {
             active_job.remaining_work -= (event_time - now) / slot.slowness;
         }
         now = event_time;
         pool.advance_to(now);
-        active_jobs.retain(|active_job| {
-            // Rounding errors grow with `now`, so the threshold grows too.
-            let has_ended = active_job.remaining_work <= WORK_EPSILON.max(now * f64::EPSILON);
-            if has_ended {
-                let Job {
-                    arrival,
-                    work_secs: work,
-                    ..
-                } = jobs[active_job.job_index];
-                let slowness = initial_slowness[active_job.job_index].unwrap_or(1.0);
-                let slowdown = (now - arrival) / (work * slowness);
-                slowdowns.push(slowdown.max(1.0));
-            }
-            !has_ended
-        });
+        // Rounding errors grow with `now`, so the tolerance grows too.
+        let tolerance = WORK_EPSILON.max(now * f64::EPSILON);
+        for ended in active_jobs.extract_if(.., |job| job.remaining_work <= tolerance) {
+            let job = jobs[ended.job_index];
+            let slowness = initial_slowness[ended.job_index].unwrap_or(1.0);
+            let slowdown = (now - job.arrival) / (job.work_secs * slowness);
+            slowdowns.push(slowdown.max(1.0));
+        }
         // Sort again, because a job on a fast slot can overtake a job on a slow slot.
         active_jobs.sort_by(|a, b| a.remaining_work.total_cmp(&b.remaining_work));
         while let Some(job) = jobs.get(next_job).filter(|job| job.arrival <= now) {

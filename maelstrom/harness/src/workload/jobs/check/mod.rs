@@ -118,12 +118,17 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         .map(|(node, utilization)| (Value::from(node.as_str()), Value::from(*utilization)));
     analysis.report.extra_entries =
         vec![(Value::keyword("used"), Value::Map(utilization.collect()))];
+    analysis.report.metrics = metrics(&analysis, &log);
+    analysis
+}
+
+fn metrics(analysis: &JobsAnalysis, log: &JobLog<'_>) -> Vec<Figure> {
     let repeated_count = log
         .execution_counts
         .values()
         .filter(|workers| workers.values().sum::<u64>() > 1)
         .count();
-    analysis.report.metrics = vec![
+    vec![
         Figure::new("jobs", analysis.slowdowns.len() as f64),
         Figure::new("unanswered", analysis.unanswered() as f64),
         Figure::new("repeated-jobs", repeated_count as f64),
@@ -135,14 +140,15 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         optional_metric("ratio-to-ideal", analysis.ratio_to_ideal()),
         optional_metric("central-slowdown-p99", analysis.central_slowdown()),
         optional_metric("ratio-to-central", analysis.ratio_to_central()),
-    ];
-    analysis
+    ]
 }
 
 /// Returns the capacity of each node, by name.
 fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
-    let nodes = settings.nodes.iter().enumerate();
-    nodes
+    settings
+        .nodes
+        .iter()
+        .enumerate()
         .map(|(node_index, node)| (node.clone(), Capacity::of_node(node_index, settings)))
         .collect()
 }
@@ -194,6 +200,20 @@ fn utilization(
 }
 
 fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
+    let slowdown_chart = Chart::Distribution {
+        title: "Slowdown of jobs".to_owned(),
+        unit: "times its own service time".to_owned(),
+        groups: vec![Group {
+            name: "all jobs".to_owned(),
+            samples: slowdowns.to_vec(),
+        }],
+    };
+    vec![slot_usage_chart(executions), slowdown_chart]
+}
+
+/// Returns a chart of each worker's mean number of busy slots in each `CHART_BUCKET`.
+fn slot_usage_chart(executions: &[Execution<'_>]) -> Chart {
+    // The outer key is a worker and its number of slots. The inner key is a bucket's index.
     let mut busy_slots: BTreeMap<(&str, u64), BTreeMap<u128, f64>> = BTreeMap::new();
     let bucket_ms = CHART_BUCKET.as_millis();
     for execution in executions {
@@ -221,22 +241,12 @@ fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
             stepped: true,
         }
     });
-    vec![
-        Chart::Lines {
-            title: "Slots in use".to_owned(),
-            unit: "slots".to_owned(),
-            series: series.collect(),
-            marks: Vec::new(),
-        },
-        Chart::Distribution {
-            title: "Slowdown of jobs".to_owned(),
-            unit: "times its own service time".to_owned(),
-            groups: vec![Group {
-                name: "all jobs".to_owned(),
-                samples: slowdowns.to_vec(),
-            }],
-        },
-    ]
+    Chart::Lines {
+        title: "Slots in use".to_owned(),
+        unit: "slots".to_owned(),
+        series: series.collect(),
+        marks: Vec::new(),
+    }
 }
 
 // The anomaly `no-final-answer` means that a worker did not report which jobs it ran. That proves nothing if the run

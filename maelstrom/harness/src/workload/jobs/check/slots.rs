@@ -27,22 +27,13 @@ pub(super) fn report_capacity_violations(findings: &mut Findings, executions: &[
     let mut by_worker: BTreeMap<&str, Vec<&Execution<'_>>> = BTreeMap::new();
     let mut examples = Vec::new();
     for execution in executions {
-        let job = execution.job;
-        let worker = execution.worker;
-        let service_time = execution.service_time;
-        let latency = execution.end.saturating_sub(execution.arrival);
-        if latency + TOLERANCE < service_time {
-            let text = format!(
-                "job {} of {} units takes {} ms on {worker}, and was answered after {} ms ({})",
-                job.id,
-                job.units,
-                service_time.as_millis(),
-                latency.as_millis(),
-                cite_without_process(job.completion.unwrap_or(job.invocation))
-            );
-            examples.push(Example::new(text, [job.invocation.index]));
+        if let Some(example) = find_early_reply(execution) {
+            examples.push(example);
         }
-        by_worker.entry(worker).or_default().push(execution);
+        by_worker
+            .entry(execution.worker)
+            .or_default()
+            .push(execution);
     }
     for (worker, executions) in &by_worker {
         let slots = executions[0].slots;
@@ -91,23 +82,54 @@ impl<'a> Execution<'a> {
     }
 }
 
+/// Returns an example if the job was answered in less than its service time.
+fn find_early_reply(execution: &Execution<'_>) -> Option<Example> {
+    let Execution {
+        job,
+        worker,
+        service_time,
+        ..
+    } = *execution;
+    let latency = execution.end.saturating_sub(execution.arrival);
+    if latency + TOLERANCE >= service_time {
+        return None;
+    }
+    let text = format!(
+        "job {} of {} units takes {} ms on {worker}, and was answered after {} ms ({})",
+        job.id,
+        job.units,
+        service_time.as_millis(),
+        latency.as_millis(),
+        cite_without_process(job.completion.unwrap_or(job.invocation))
+    );
+    Some(Example::new(text, [job.invocation.index]))
+}
+
+/// One end of the interval in which a job was certainly running. At equal times, `End` sorts first,
+/// so that intervals that only touch do not overlap.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Boundary {
+    End,
+    Start,
+}
+
 /// Finds a moment at which the worker was certainly running more jobs than it has slots.
 fn find_excess_concurrency(
     worker: &str,
     executions: &[&Execution<'_>],
     slots: u64,
 ) -> Option<Example> {
-    let mut events: Vec<(Duration, bool, usize)> = Vec::new();
+    let mut events = Vec::new();
     for (i, execution) in executions.iter().enumerate() {
         if let Some((latest_start, earliest_end)) = execution.guaranteed_running_interval() {
-            events.push((latest_start, true, i));
-            events.push((earliest_end, false, i));
+            events.push((latest_start, Boundary::Start, i));
+            events.push((earliest_end, Boundary::End, i));
         }
     }
     events.sort();
     let mut running: Vec<usize> = Vec::new();
-    for (time, is_start, i) in events {
-        if !is_start {
+    for (time, boundary, i) in events {
+        if boundary == Boundary::End {
             running.retain(|other| *other != i);
             continue;
         }
@@ -115,10 +137,10 @@ fn find_excess_concurrency(
         if running.len() as u64 > slots {
             let jobs = || running.iter().map(|&i| executions[i].job);
             let operations: Vec<usize> = jobs().map(|job| job.invocation.index).collect();
-            let jobs = jobs().map(|job| job.id).collect::<Vec<_>>().join(", ");
+            let ids = jobs().map(|job| job.id).collect::<Vec<_>>().join(", ");
             let time = time.as_secs_f64();
             return Some(Example::new(
-                format!("at {time:.3} s {worker} ran {jobs} at the same time, with {slots} slots"),
+                format!("at {time:.3} s {worker} ran {ids} at the same time, with {slots} slots"),
                 operations,
             ));
         }

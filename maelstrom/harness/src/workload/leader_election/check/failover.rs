@@ -34,36 +34,39 @@ pub(super) fn failover_times(
     // The duration of each failover, keyed by the history index of the claim that ends it.
     let mut times_by_claim_index: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
-        let affected_nodes = nodes_affected_by(fault, settings.nodes.len());
-        let (earlier_claims, later_claims) =
-            claims.split_at(claims.partition_point(|claim| claim.completion.index < fault.index));
-        let Some(last_claim) = earlier_claims
-            .last()
-            .filter(|claim| affected_nodes.contains(&claim.leader))
-        else {
-            continue;
-        };
-        let repeats_last_claim =
-            |claim: &&Reply<'_>| (claim.leader, claim.term) == (last_claim.leader, last_claim.term);
-        let Some(new_claim_position) = later_claims
-            .iter()
-            .position(|claim| !repeats_last_claim(claim))
-        else {
-            continue;
-        };
-        let fault_end_index = fault.repair.unwrap_or(usize::MAX);
-        let has_survived = later_claims[..new_claim_position]
-            .iter()
-            .any(|claim| claim.invocation.index > fault_end_index);
-        if !has_survived {
-            let completion = later_claims[new_claim_position].completion;
-            let time = completion.time.saturating_sub(fault.from);
-            times_by_claim_index.entry(completion.index).or_insert(time);
+        if let Some(claim) = claim_ending_failover(fault, &claims, settings.nodes.len()) {
+            let time = claim.completion.time.saturating_sub(fault.from);
+            times_by_claim_index
+                .entry(claim.completion.index)
+                .or_insert(time);
         }
     }
     let mut times: Vec<Duration> = times_by_claim_index.into_values().collect();
     times.sort();
     times
+}
+
+/// Returns the claim that ends the failover after `fault`, or `None` if the fault caused no
+/// failover or it never ended. `claims` must be in order of completion.
+fn claim_ending_failover<'r, 'a>(
+    fault: &FaultInterval,
+    claims: &[&'r Reply<'a>],
+    node_count: usize,
+) -> Option<&'r Reply<'a>> {
+    let earlier_count = claims.partition_point(|claim| claim.completion.index < fault.index);
+    let (earlier_claims, later_claims) = claims.split_at(earlier_count);
+    let last_claim = earlier_claims.last()?;
+    if !nodes_affected_by(fault, node_count).contains(&last_claim.leader) {
+        return None;
+    }
+    let new_claim_position = later_claims
+        .iter()
+        .position(|claim| claim.leader != last_claim.leader || claim.term != last_claim.term)?;
+    let fault_end_index = fault.repair.unwrap_or(usize::MAX);
+    let has_survived = later_claims[..new_claim_position]
+        .iter()
+        .any(|claim| claim.invocation.index > fault_end_index);
+    (!has_survived).then_some(later_claims[new_claim_position])
 }
 
 /// Returns the nodes that a fault kills, pauses, or cuts off from a majority of the cluster.

@@ -46,33 +46,32 @@ pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], hi
             let Some((start, end)) = tenures::overlap(a, b) else {
                 continue;
             };
-            let describe_tenure = |tenure: &Tenure| {
-                let cite_claim = |index: usize| {
-                    history
-                        .get(index)
-                        .map(cite_without_process)
-                        .unwrap_or_default()
-                };
-                let first = cite_claim(tenure.first_claim);
-                let last = cite_claim(tenure.last_claim);
-                let Tenure { leader, term, .. } = tenure;
-                format!(
-                    "{leader} (term {term}) claimed to lead first by {first} and last by {last}"
-                )
-            };
             let duration_ms = as_millis_f64(end - start);
             let start = start.as_secs_f64();
             let end = end.as_secs_f64();
             let text = format!(
                 "both led for at least {duration_ms:.0} ms, from {start:.3} s to {end:.3} s: {}; {}",
-                describe_tenure(a),
-                describe_tenure(b)
+                describe_tenure(a, history),
+                describe_tenure(b, history)
             );
             let operations = [a, b].map(|tenure| [tenure.first_claim, tenure.last_claim]);
             examples.push(Example::new(text, operations.concat()));
         }
     }
     CATALOG.report(findings, "split-brain", examples);
+}
+
+fn describe_tenure(tenure: &Tenure, history: &History) -> String {
+    let cite_claim = |index: usize| {
+        history
+            .get(index)
+            .map(cite_without_process)
+            .unwrap_or_default()
+    };
+    let first = cite_claim(tenure.first_claim);
+    let last = cite_claim(tenure.last_claim);
+    let Tenure { leader, term, .. } = tenure;
+    format!("{leader} (term {term}) claimed to lead first by {first} and last by {last}")
 }
 
 /// Reports every reply whose term is lower than the term in an earlier reply from the same node.
@@ -144,18 +143,26 @@ pub(super) fn report_final_disagreement(
             ));
         }
     }
+    if let Some(example) = find_disagreement(&final_replies) {
+        examples.push(example);
+    }
+    CATALOG.report(findings, "no-agreement", examples);
+}
+
+/// Returns an example if the nodes' final replies name more than one leader.
+fn find_disagreement(final_replies: &BTreeMap<&str, &Reply<'_>>) -> Option<Example> {
     let mut by_leader: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();
     for reply in final_replies.values() {
         by_leader.entry(reply.leader).or_default().push(reply);
     }
-    if by_leader.len() > 1 {
-        let descriptions = by_leader.iter().map(|(leader, replies)| {
-            let nodes: Vec<&str> = replies.iter().map(|reply| reply.node).collect();
-            format!("{} named {leader}", nodes.join(", "))
-        });
-        let operations = final_replies.values().map(|reply| reply.completion.index);
-        let text = descriptions.collect::<Vec<_>>().join("; ");
-        examples.push(Example::new(text, operations.collect::<Vec<_>>()));
+    if by_leader.len() <= 1 {
+        return None;
     }
-    CATALOG.report(findings, "no-agreement", examples);
+    let descriptions = by_leader.iter().map(|(leader, replies)| {
+        let nodes: Vec<&str> = replies.iter().map(|reply| reply.node).collect();
+        format!("{} named {leader}", nodes.join(", "))
+    });
+    let operations = final_replies.values().map(|reply| reply.completion.index);
+    let text = descriptions.collect::<Vec<_>>().join("; ");
+    Some(Example::new(text, operations.collect::<Vec<_>>()))
 }

@@ -10,9 +10,18 @@ use crate::workload::findings::{single_operation_example, string_field, unanswer
 /// Reports final reads that differ between nodes, and final reads that were never answered. `ledger` is an index of the
 /// requests and replies in `history`.
 pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<'_>) {
+    let mut examples = product_disagreements(ledger);
+    examples.extend(order_disagreements(ledger));
+    CATALOG.report(findings, "nodes-disagree", examples);
+    report_unanswered_reads(findings, history);
+}
+
+/// Finds the products whose final stock or sales differ between nodes.
+///
+/// If the outcome of an order or a restock is unknown, that operation may take effect between two
+/// final reads. The reads may therefore differ by up to the total quantity of all such operations.
+fn product_disagreements(ledger: &Ledger<'_>) -> Vec<Example> {
     let mut examples = Vec::new();
-    // If the outcome of an order or a restock is unknown, that operation may take effect between two final reads. The
-    // reads may therefore differ by up to the total quantity of all such operations.
     for (reads, field, subject) in [
         (&ledger.stock_reads, "stock", "stock"),
         (&ledger.statistics_reads, "sold", "statistics"),
@@ -33,6 +42,13 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
             }
         }
     }
+    examples
+}
+
+/// Finds the orders whose final status differs between nodes. Skips an order if it or one of its
+/// payments has an unknown outcome.
+fn order_disagreements(ledger: &Ledger<'_>) -> Vec<Example> {
+    let mut examples = Vec::new();
     for (id, order) in &ledger.orders {
         let attempts = &order.attempts;
         if attempts.has_unknown_outcome()
@@ -60,8 +76,7 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
             ));
         }
     }
-    CATALOG.report(findings, "nodes-disagree", examples);
-    report_unanswered_reads(findings, history);
+    examples
 }
 
 /// Reports the final reads that failed on every attempt.

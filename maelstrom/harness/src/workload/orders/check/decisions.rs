@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::CATALOG;
-use super::ledger::{Attempt, Decision, HistoryIndex, Ledger, Order, Payment, reply_status};
+use super::ledger::{Decision, HistoryIndex, Ledger, Order, Payment, reply_status};
 use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::history::Operation;
 use crate::workload::findings::string_field;
@@ -25,7 +25,9 @@ const ANOMALIES: [&str; 6] = [
 
 /// The examples of each anomaly, keyed by the anomaly's name.
 #[derive(Default)]
-pub(super) struct OrderAnomalies(BTreeMap<&'static str, Vec<Example>>);
+pub(super) struct OrderAnomalies {
+    examples: BTreeMap<&'static str, Vec<Example>>,
+}
 
 impl OrderAnomalies {
     pub fn find(ledger: &Ledger<'_>) -> OrderAnomalies {
@@ -48,12 +50,12 @@ impl OrderAnomalies {
     }
 
     pub fn report(self, findings: &mut Findings) {
-        CATALOG.report_all(findings, self.0, &ANOMALIES);
+        CATALOG.report_all(findings, self.examples, &ANOMALIES);
     }
 
     /// Returns whether no anomaly was found.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.examples.is_empty()
     }
 
     /// Adds an example of `anomaly`, and cites `replies` as proof. The callback `explain` receives one description per
@@ -70,7 +72,7 @@ impl OrderAnomalies {
             format!("{node} reported {status}, {}", cite_without_process(reply))
         });
         let example = Example::new(explain(descriptions), replies.map(|reply| reply.index));
-        self.0.entry(anomaly).or_default().push(example);
+        self.examples.entry(anomaly).or_default().push(example);
     }
 
     fn check_decision(&mut self, order_payments: &OrderPayments<'_, '_>) {
@@ -174,7 +176,7 @@ impl OrderAnomalies {
         let order = order_payments.order;
         let replies: Vec<(HistoryIndex, &Operation)> = payment_record
             .attempts
-            .0
+            .all
             .iter()
             .filter_map(|attempt| Some((attempt.invocation_index(), attempt.ok_completion()?)))
             .collect();
@@ -240,11 +242,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         let acceptance = self.order.evidence_for(Decision::Accepted);
         let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);
         for (payment, payment_record) in &self.payments {
-            let replies = payment_record
-                .attempts
-                .0
-                .iter()
-                .filter_map(Attempt::ok_completion);
+            let replies = payment_record.attempts.ok_completions();
             for reply in replies.filter(|reply| reply.index < index) {
                 match reply_status(reply) {
                     "paid" => return Some((payment, reply)),
@@ -262,11 +260,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
     /// Returns the ID of every payment that was reported as paid, together with the first reply that reported it.
     fn payments_reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
         let payments = self.payments.iter().flat_map(|&(payment, payment_record)| {
-            let replies = payment_record
-                .attempts
-                .0
-                .iter()
-                .filter_map(Attempt::ok_completion);
+            let replies = payment_record.attempts.ok_completions();
             replies.map(move |reply| (payment, reply))
         });
         let statuses = self

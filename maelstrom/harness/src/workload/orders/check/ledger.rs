@@ -53,13 +53,15 @@ impl<'a> Attempt<'a> {
 
 /// A request and its retries. They all have the same ID, so a correct system applies at most one of them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Attempts<'a>(pub Vec<Attempt<'a>>);
+pub(super) struct Attempts<'a> {
+    pub all: Vec<Attempt<'a>>,
+}
 
 impl<'a> Attempts<'a> {
     /// Returns the attempts that may have taken effect, that is, all attempts except definite failures.
     pub fn possibly_applied(&self) -> impl Iterator<Item = &Attempt<'a>> {
         let is_failure = |completion: &Operation| completion.kind == Kind::Fail;
-        self.0
+        self.all
             .iter()
             .filter(move |attempt| !attempt.completion.is_some_and(is_failure))
     }
@@ -69,20 +71,24 @@ impl<'a> Attempts<'a> {
         self.possibly_applied().map(Attempt::invocation_index).min()
     }
 
+    /// Returns the completions of the successful attempts.
+    pub fn ok_completions(&self) -> impl Iterator<Item = &'a Operation> {
+        self.all.iter().filter_map(Attempt::ok_completion)
+    }
+
     /// Returns the index of the first successful completion.
     pub fn first_reply_index(&self) -> Option<HistoryIndex> {
-        let replies = self.0.iter().filter_map(Attempt::ok_completion);
-        replies.map(|reply| reply.index).min()
+        self.ok_completions().map(|reply| reply.index).min()
     }
 
     pub fn has_retries(&self) -> bool {
-        self.0.len() > 1
+        self.all.len() > 1
     }
 
     /// Returns whether any attempt has an unknown outcome. Such an attempt may take effect at any time after its
     /// invocation, even after the history ends.
     pub fn has_unknown_outcome(&self) -> bool {
-        self.0.iter().any(Attempt::has_unknown_outcome)
+        self.all.iter().any(Attempt::has_unknown_outcome)
     }
 }
 
@@ -130,9 +136,11 @@ impl Order<'_> {
     /// Returns whether the order may have been accepted. A reply that shows a rejection rules this out. Otherwise, it
     /// is enough that a reply shows an acceptance, or that an attempt to place the order may have taken effect.
     pub fn may_be_accepted(&self) -> bool {
-        self.evidence_for(Decision::Rejected).is_none()
-            && (self.attempts.earliest_effect_index().is_some()
-                || self.evidence_for(Decision::Accepted).is_some())
+        if self.evidence_for(Decision::Rejected).is_some() {
+            return false;
+        }
+        self.attempts.earliest_effect_index().is_some()
+            || self.evidence_for(Decision::Accepted).is_some()
     }
 }
 
@@ -212,14 +220,14 @@ impl<'a> Ledger<'a> {
                 };
                 let id = string_field(value, "restock");
                 let entry = self.restocks.entry(id).or_insert(restock);
-                entry.attempts.0.push(attempt);
+                entry.attempts.all.push(attempt);
             }
             "order" => {
                 let order = self.orders.entry(string_field(value, "order")).or_default();
                 if order.lines.is_empty() {
                     order.lines = parse_lines(value);
                 }
-                order.attempts.0.push(attempt);
+                order.attempts.all.push(attempt);
                 order.record_evidence(attempt);
             }
             "pay" => self.record_payment(attempt),
@@ -254,7 +262,7 @@ impl<'a> Ledger<'a> {
             order: order_id,
             attempts: Attempts::default(),
         });
-        payment.attempts.0.push(attempt);
+        payment.attempts.all.push(attempt);
         let order = self.orders.entry(order_id).or_default();
         if !order.payments.contains(&id) {
             order.payments.push(id);
@@ -282,18 +290,18 @@ impl<'a> Ledger<'a> {
 impl<'a> Order<'a> {
     /// If the attempt's reply shows that the order was accepted or rejected, records the reply as evidence.
     fn record_evidence(&mut self, attempt: Attempt<'a>) {
-        let evidence = attempt.ok_completion().and_then(|completion| {
-            let decision = match reply_status(completion) {
-                "accepted" | "paid" => Decision::Accepted,
-                "rejected" => Decision::Rejected,
-                _ => return None,
-            };
-            Some(Evidence {
-                decision,
-                completion,
-            })
+        let Some(completion) = attempt.ok_completion() else {
+            return;
+        };
+        let decision = match reply_status(completion) {
+            "accepted" | "paid" => Decision::Accepted,
+            "rejected" => Decision::Rejected,
+            _ => return,
+        };
+        self.evidence.push(Evidence {
+            decision,
+            completion,
         });
-        self.evidence.extend(evidence);
     }
 }
 

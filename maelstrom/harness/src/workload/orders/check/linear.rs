@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ledger::{Attempt, Decision, Ledger, Order, reply_status};
+use super::ledger::{Decision, Ledger, Order, reply_status};
 use crate::check::findings::{Example, Findings};
 use crate::check::object::{Call, Model, Outcome, linearize};
 use crate::history::Operation;
@@ -45,13 +45,16 @@ impl Model for StockModel {
     }
 
     fn step(&self, &stock: &i64, op: &StockOp) -> Vec<i64> {
-        let next = match *op {
-            StockOp::Restock(quantity) => Some(stock + quantity),
-            StockOp::Sell(quantity) => Some(stock - quantity).filter(|remaining| *remaining >= 0),
-            StockOp::Reject(quantity) => Some(stock).filter(|stock| *stock < quantity),
-            StockOp::Read(observed) => Some(stock).filter(|stock| *stock == observed),
+        let (is_legal, next) = match *op {
+            StockOp::Restock(quantity) => (true, stock + quantity),
+            StockOp::Sell(quantity) => {
+                let remaining = stock - quantity;
+                (remaining >= 0, remaining)
+            }
+            StockOp::Reject(quantity) => (stock < quantity, stock),
+            StockOp::Read(observed) => (stock == observed, stock),
         };
-        next.into_iter().collect()
+        if is_legal { vec![next] } else { Vec::new() }
     }
 }
 
@@ -116,7 +119,7 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
         let Some(first_invocation_index) = restock.attempts.earliest_effect_index() else {
             continue;
         };
-        let replies = restock.attempts.0.iter().filter_map(Attempt::ok_completion);
+        let replies = restock.attempts.ok_completions();
         match replies.min_by_key(|reply| reply.index) {
             Some(reply) => {
                 let op = StockOp::Restock(restock.quantity);
@@ -209,12 +212,20 @@ impl<'a> Model for OrderModel<'a> {
             OrderOp::Pay(payment, reply) => {
                 let (next, expected_reply) = state.clone().pay(payment);
                 let is_consistent = reply.is_none_or(|reply| reply == expected_reply);
-                is_consistent.then_some(next).into_iter().collect()
+                if is_consistent {
+                    vec![next]
+                } else {
+                    Vec::new()
+                }
             }
             OrderOp::Read(observed, payment) => {
                 let is_consistent = state.status() == observed
                     && state.captured_payment.unwrap_or_default() == payment;
-                is_consistent.then(|| state.clone()).into_iter().collect()
+                if is_consistent {
+                    vec![state.clone()]
+                } else {
+                    Vec::new()
+                }
             }
         }
     }

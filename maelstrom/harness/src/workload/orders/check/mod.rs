@@ -123,35 +123,44 @@ fn orders_per_second(history: &History) -> f64 {
     }
 }
 
+/// Returns a product's stock over time. A restock or a sale counts from its first reply.
+fn stock_series(history: &History, ledger: &Ledger<'_>, product: &str) -> Series {
+    let time_of = |index: usize| history.get(index).map(|op| op.time).unwrap_or_default();
+    let mut changes: Vec<(Duration, i64)> = Vec::new();
+    for restock in ledger.restocks.values().filter(|r| r.product == product) {
+        if let Some(index) = restock.attempts.first_reply_index() {
+            changes.push((time_of(index), restock.quantity));
+        }
+    }
+    for order in ledger.orders.values() {
+        for line in order.lines.iter().filter(|line| line.product == product) {
+            if let Some(index) = order.decision_index(Decision::Accepted) {
+                changes.push((time_of(index), -line.quantity));
+            }
+        }
+    }
+    changes.sort();
+    let mut stock = 0;
+    let mut points = Vec::new();
+    for (time, change) in changes {
+        stock += change;
+        points.push((time, stock as f64));
+    }
+    Series {
+        name: product.to_owned(),
+        points,
+        stepped: true,
+    }
+}
+
 /// Returns two charts. The first shows each product's stock over time. The second compares the latency of orders during
 /// faults with their latency at other times.
 fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
-    let mut series = Vec::new();
-    for product in ledger.products() {
-        let mut changes: Vec<(Duration, i64)> = Vec::new();
-        let time_of = |index: usize| history.get(index).map(|op| op.time).unwrap_or_default();
-        for restock in ledger.restocks.values().filter(|r| r.product == product) {
-            let index = restock.attempts.first_reply_index();
-            changes.extend(index.map(|index| (time_of(index), restock.quantity)));
-        }
-        for order in ledger.orders.values() {
-            for line in order.lines.iter().filter(|line| line.product == product) {
-                let index = order.decision_index(Decision::Accepted);
-                changes.extend(index.map(|index| (time_of(index), -line.quantity)));
-            }
-        }
-        changes.sort();
-        let mut stock = 0;
-        let points = changes.into_iter().map(|(time, change)| {
-            stock += change;
-            (time, stock as f64)
-        });
-        series.push(Series {
-            name: product.to_owned(),
-            points: points.collect(),
-            stepped: true,
-        });
-    }
+    let series = ledger
+        .products()
+        .into_iter()
+        .map(|product| stock_series(history, ledger, product))
+        .collect();
     let rejections = ledger.orders.iter().filter_map(|(id, order)| {
         let rejection = order.evidence_for(Decision::Rejected)?;
         Some(Mark {

@@ -8,6 +8,7 @@
 //! The stock is at least the certain restocks minus the possible sales. It is at most the possible restocks minus the
 //! certain sales. Each of these four terms is a running total over the history.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::ledger::{CompletedRead, Decision, HistoryIndex, Ledger, Line};
@@ -29,7 +30,7 @@ impl RunningTotal {
 
     fn total_before(&self, index: HistoryIndex) -> i64 {
         let count = self.0.partition_point(|(position, _)| *position < index);
-        count.checked_sub(1).map_or(0, |last| self.0[last].1)
+        self.0[..count].last().map_or(0, |(_, total)| *total)
     }
 }
 
@@ -49,17 +50,23 @@ pub(super) enum TotalKind {
     RejectedDemand,
 }
 
+/// The number of variants of [`TotalKind`].
+const TOTAL_KIND_COUNT: usize = 8;
+
 /// The running total of each [`TotalKind`] for one product.
 #[derive(Clone, Debug, Default)]
-pub(super) struct StockTotals([RunningTotal; 8]);
+pub(super) struct StockTotals([RunningTotal; TOTAL_KIND_COUNT]);
 
 impl StockTotals {
     /// Computes the running totals for every product.
     pub fn per_product<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockTotals> {
-        let mut changes: BTreeMap<&str, [Vec<(HistoryIndex, i64)>; 8]> = BTreeMap::new();
+        let mut changes: BTreeMap<&str, [Vec<(HistoryIndex, i64)>; TOTAL_KIND_COUNT]> =
+            BTreeMap::new();
         let mut add_change = |product, kind: TotalKind, position: Option<HistoryIndex>, change| {
-            let changes: &mut [Vec<_>; 8] = changes.entry(product).or_default();
-            changes[kind as usize].extend(position.map(|position| (position, change)));
+            let changes: &mut [Vec<_>; TOTAL_KIND_COUNT] = changes.entry(product).or_default();
+            if let Some(position) = position {
+                changes[kind as usize].push((position, change));
+            }
         };
         for restock in ledger.restocks.values() {
             let product = restock.product;
@@ -161,20 +168,34 @@ impl StockTotals {
     }
 }
 
-/// Checks a read of a product's stock against the bounds. Returns `None` if the result is within the bounds. Otherwise
-/// returns the stock that was read, a description of the bounds, and the bounds as `(min, max)`.
+/// A read of a product's stock whose result is outside `min..=max`.
+#[derive(Clone, Copy)]
+pub(super) struct BoundsViolation {
+    pub stock: i64,
+    pub min: i64,
+    pub max: i64,
+}
+
+impl BoundsViolation {
+    pub fn describe_bounds(self) -> String {
+        let BoundsViolation { min, max, .. } = self;
+        match min.cmp(&max) {
+            Ordering::Less => format!("it must be between {min} and {max}"),
+            Ordering::Equal => format!("it must be {min}"),
+            Ordering::Greater => "no value is possible".to_owned(),
+        }
+    }
+}
+
+/// Checks a read of a product's stock. Returns `None` if the result is within the bounds.
 pub(super) fn find_bounds_violation(
     totals_by_product: &BTreeMap<&str, StockTotals>,
     product: &str,
     read: &CompletedRead<'_>,
-) -> Option<(i64, String, (i64, i64))> {
+) -> Option<BoundsViolation> {
     let product_totals = totals_by_product.get(product);
     let stock = read.integer_field("stock");
     let (min, max) = product_totals.map_or((0, 0), |totals| totals.stock_bounds(read));
-    let description = match (min == max, min > max) {
-        (true, _) => format!("it must be {min}"),
-        (false, false) => format!("it must be between {min} and {max}"),
-        (false, true) => "no value is possible".to_owned(),
-    };
-    (!(min..=max).contains(&stock)).then_some((stock, description, (min, max)))
+    let is_within_bounds = (min..=max).contains(&stock);
+    (!is_within_bounds).then_some(BoundsViolation { stock, min, max })
 }

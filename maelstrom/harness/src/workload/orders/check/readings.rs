@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::CATALOG;
 use super::ledger::{Decision, Ledger, Order};
-use super::movements::{StockTotals, find_bounds_violation};
+use super::movements::{BoundsViolation, StockTotals, find_bounds_violation};
 use crate::check::findings::{Example, Findings, cite_without_process};
 
 /// Reports each `stock` reply whose value is out of bounds.
@@ -22,17 +22,17 @@ pub(super) fn check_stock_reads(
     let mut by_anomaly: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
     for (product, reads) in &ledger.stock_reads {
         for read in reads {
-            let Some((stock, bounds_text, bounds)) =
-                find_bounds_violation(totals_by_product, product, read)
-            else {
+            let Some(violation) = find_bounds_violation(totals_by_product, product, read) else {
                 continue;
             };
             let node = read.node();
             let location = cite_without_process(read.completion);
+            let stock = violation.stock;
+            let bounds_text = violation.describe_bounds();
             let description =
                 format!("{node} reported a stock of {stock} for {product}, but {bounds_text}");
             let (anomaly, text) = if read.invocation.is_final() {
-                let (anomaly, likely_cause) = diagnose_final_stock(ledger, product, stock, bounds);
+                let (anomaly, likely_cause) = diagnose_final_stock(ledger, product, violation);
                 (
                     anomaly,
                     format!("at the end {description}: {likely_cause} ({location})"),
@@ -59,8 +59,7 @@ pub(super) fn check_stock_reads(
 fn diagnose_final_stock(
     ledger: &Ledger<'_>,
     product: &str,
-    stock: i64,
-    (min, max): (i64, i64),
+    BoundsViolation { stock, min, max }: BoundsViolation,
 ) -> (&'static str, String) {
     let restocks = || {
         ledger

@@ -68,6 +68,36 @@ impl Oversold {
     }
 }
 
+/// One line of an accepted order.
+#[derive(Clone, Copy)]
+struct Acceptance<'a> {
+    product: &'a str,
+    id: &'a str,
+    order: &'a Order<'a>,
+    /// The history index of the first reply that shows the order's acceptance.
+    index: HistoryIndex,
+}
+
+/// Returns the lines of all accepted orders, sorted by product and then by time.
+fn acceptances<'a>(ledger: &'a Ledger<'_>) -> Vec<Acceptance<'a>> {
+    let mut acceptances = Vec::new();
+    for (id, order) in &ledger.orders {
+        let Some(index) = order.decision_index(Decision::Accepted) else {
+            continue;
+        };
+        for line in &order.lines {
+            acceptances.push(Acceptance {
+                product: line.product,
+                id,
+                order,
+                index,
+            });
+        }
+    }
+    acceptances.sort_by_key(|acceptance| (acceptance.product, acceptance.index));
+    acceptances
+}
+
 /// Reports every oversold product, and returns the first such product. The outcome of some operations is unknown, so
 /// the check compares two bounds. A product is oversold if the lower bound on its sales ever exceeds the upper bound on
 /// its restocks.
@@ -76,18 +106,16 @@ pub(super) fn report_oversold(
     ledger: &Ledger<'_>,
     totals_by_product: &BTreeMap<&str, StockTotals>,
 ) -> Option<Oversold> {
-    let mut acceptances: Vec<(&str, &str, &Order<'_>, HistoryIndex)> = Vec::new();
-    for (id, order) in &ledger.orders {
-        if let Some(index) = order.decision_index(Decision::Accepted) {
-            let products = order.lines.iter().map(|line| line.product);
-            acceptances.extend(products.map(|product| (product, *id, order, index)));
-        }
-    }
-    acceptances.sort_by_key(|(product, _, _, index)| (*product, *index));
     let mut examples: BTreeMap<&str, Example> = BTreeMap::new();
-    let mut previous_acceptance: Option<(&str, &str, &Order<'_>)> = None;
+    let mut previous_acceptance: Option<Acceptance<'_>> = None;
     let mut first_oversold: Option<Oversold> = None;
-    for (product, id, order, index) in acceptances {
+    for acceptance in acceptances(ledger) {
+        let Acceptance {
+            product,
+            id,
+            order,
+            index,
+        } = acceptance;
         let product_totals = &totals_by_product[product];
         // Use `index + 1` so that `sold` includes this order.
         let sold = product_totals.total_before(index + 1, TotalKind::CertainSales);
@@ -98,16 +126,17 @@ pub(super) fn report_oversold(
                 describe_acceptance(id, order, product)
             );
             let mut operations = vec![index];
-            if let Some((_, id, order)) =
-                previous_acceptance.filter(|(other, _, _)| *other == product)
+            if let Some(previous) = previous_acceptance
+                && previous.product == product
             {
-                text += &format!("; before it, {}", describe_acceptance(id, order, product));
-                operations.extend(order.decision_index(Decision::Accepted));
+                let description = describe_acceptance(previous.id, previous.order, product);
+                text += &format!("; before it, {description}");
+                operations.push(previous.index);
             }
             examples.insert(product, Example::new(text, operations));
             first_oversold.get_or_insert_with(|| Oversold::from_ledger(index, product, ledger));
         }
-        previous_acceptance = Some((product, id, order));
+        previous_acceptance = Some(acceptance);
     }
     CATALOG.report(findings, "oversold", examples.into_values().collect());
     first_oversold
@@ -145,12 +174,8 @@ pub(super) fn report_unjustified_rejections(
         let min_stock = |line: &Line<'_>| {
             totals_by_product[line.product].min_stock_between(start, end, line.quantity)
         };
-        if !order.lines.is_empty()
-            && order
-                .lines
-                .iter()
-                .all(|line| min_stock(line) >= line.quantity)
-        {
+        let is_in_stock = |line: &Line<'_>| min_stock(line) >= line.quantity;
+        if !order.lines.is_empty() && order.lines.iter().all(is_in_stock) {
             let lines = order
                 .lines
                 .iter()
