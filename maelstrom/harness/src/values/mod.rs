@@ -103,7 +103,7 @@ impl<'a> ValueFields<'a> {
             ValueKind::Elements,
             end,
         );
-        let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
+        let step = sampling_step(client_values.len(), SET_SAMPLE_SIZE);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
         ValueFields::learn_from_rows(table, end, ValueKind::Elements, client_values, &sample)
     }
@@ -132,11 +132,7 @@ impl<'a> ValueFields<'a> {
             trusted_fields: BTreeSet::new(),
             has_no_server_messages: server_rows.is_empty(),
         };
-        let step = fields
-            .client_values
-            .len()
-            .div_ceil(EXTRA_TRACED_VALUES)
-            .max(1);
+        let step = sampling_step(fields.client_values.len(), EXTRA_TRACED_VALUES);
         let extra_values = fields.client_values.keys().step_by(step);
         let values: BTreeSet<String> = values.iter().chain(extra_values).cloned().collect();
         let candidate_fields = fields_of(&fields.find_occurrences(&server_rows, &values));
@@ -183,11 +179,10 @@ impl<'a> ValueFields<'a> {
     /// Returns the innermost name in the path of each trusted field, such as `seen` for `.batches[].seen[]`.
     pub fn field_names(&self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
-        for (_, path) in self
-            .trusted_fields
-            .iter()
-            .filter(|(_, path)| !path.ends_with("{}"))
-        {
+        for (_, path) in &self.trusted_fields {
+            if path.ends_with("{}") {
+                continue;
+            }
             let mut segments = path
                 .rsplit('.')
                 .map(|segment| segment.trim_end_matches("[]"));
@@ -195,7 +190,10 @@ impl<'a> ValueFields<'a> {
             // the names of all nodes in its place.
             match segments.find(|segment| segment.parse::<usize>().is_err()) {
                 Some("*") => names.extend(self.table.endpoints.iter().cloned()),
-                name => names.extend(name.map(str::to_owned)),
+                Some(name) => {
+                    names.insert(name.to_owned());
+                }
+                None => {}
             }
         }
         names
@@ -257,7 +255,7 @@ impl<'a> ValueFields<'a> {
                 .copied()
                 .filter(|&row| self.table.rows[row].kind == message_type)
                 .collect();
-            let step = rows_of_type.len().div_ceil(SAMPLED_MESSAGES).max(1);
+            let step = sampling_step(rows_of_type.len(), SAMPLED_MESSAGES);
             let values = rows_of_type
                 .iter()
                 .step_by(step)
@@ -281,10 +279,10 @@ impl<'a> ValueFields<'a> {
             let mut first_received_us = self.client_values.get(text).cloned().unwrap_or_default();
             for (row, field) in self.trusted_occurrences(text) {
                 let message = &rows[row];
-                if first_received_us
+                let had_received = first_received_us
                     .get(&message.src)
-                    .is_none_or(|&received_us| received_us > message.sent_us)
-                {
+                    .is_some_and(|&received_us| received_us <= message.sent_us);
+                if !had_received {
                     return Some(field.clone());
                 }
                 if let Some(received_us) = message.received_us {
@@ -295,6 +293,11 @@ impl<'a> ValueFields<'a> {
         }
         None
     }
+}
+
+/// Returns the step that selects at most `sample_size` evenly spaced items out of `count`.
+fn sampling_step(count: usize, sample_size: usize) -> usize {
+    count.div_ceil(sample_size).max(1)
 }
 
 fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {

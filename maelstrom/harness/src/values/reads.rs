@@ -20,6 +20,10 @@ use crate::workload::Decoder;
 /// `MessageTable::endpoints`.
 pub type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
+/// Maps a sighting's value and node to the arrival time, in microseconds, of the first message that
+/// delivered the value.
+type Arrivals<'a> = BTreeMap<(&'a str, usize), i64>;
+
 /// Returns whether a message is a reply.
 pub fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
     // Many nodes omit `in_reply_to` from their acknowledgements, so also recognize message types such as `gossip_ok`
@@ -48,11 +52,10 @@ impl ValueFields<'_> {
                 .iter()
                 .find_map(|field| body.get(*field)?.as_array());
             for value in read_values.into_iter().flatten().filter_map(scalar_text) {
-                // `origins` returns the nodes that received the value directly from a client.
-                if self
+                let was_added_elsewhere = self
                     .origins(&value)
-                    .is_some_and(|nodes| !nodes.contains_key(&row.src))
-                {
+                    .is_some_and(|nodes| !nodes.contains_key(&row.src));
+                if was_added_elsewhere {
                     sightings
                         .entry(value)
                         .or_default()
@@ -70,58 +73,72 @@ impl ValueFields<'_> {
         if sightings.is_empty() {
             return;
         }
-        // The sightings that each field accounts for. In the inner map, the key is a sighting's value and node. The
-        // number is the arrival time of the first message that delivered the value.
-        let mut sightings_by_field: BTreeMap<&Field, BTreeMap<(&str, usize), i64>> =
-            BTreeMap::new();
-        // For each field inside a list or an object, the values that the field has carried.
-        let mut listed_values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
+        let mut confirmed_fields = self.fields_listing_most_values();
+        confirmed_fields.extend(cover_sightings(self.sightings_by_field(sightings)));
+        self.trusted_fields = confirmed_fields;
+    }
+
+    /// Returns the fields inside a list or an object that carry most of the traced values.
+    ///
+    /// Some nodes periodically resend the values that they know (anti-entropy). If no message is
+    /// lost, the receivers already have these values, so the field may not account for any
+    /// sighting. It is confirmed anyway if it eventually carries most of the values, which a list
+    /// of counters does not. Replies are skipped, because they list values only to acknowledge
+    /// them.
+    fn fields_listing_most_values(&self) -> BTreeSet<Field> {
+        let mut values_by_field: BTreeMap<&Field, BTreeSet<&str>> = BTreeMap::new();
         for value in &self.traced_values {
             for (row, field) in self.trusted_occurrences(value) {
-                let message = &self.table.rows[row];
-                // `field.1` is the field's path, such as `.seen[]`. A bracket or brace indicates a list or an object.
-                if field.1.contains(['[', '{']) && !is_reply(self.table, message) {
-                    listed_values_by_field
-                        .entry(field)
-                        .or_default()
-                        .insert(value);
-                }
-                let sighting_us = sightings
-                    .get(value)
-                    .and_then(|nodes| nodes.get(&message.dest));
-                if let Some(arrival_us) = message
-                    .received_us
-                    .filter(|arrival_us| Some(arrival_us) <= sighting_us)
-                {
-                    sightings_by_field
-                        .entry(field)
-                        .or_default()
-                        .entry((value, message.dest))
-                        .or_insert(arrival_us);
+                let (_, path) = field;
+                let is_in_collection = path.contains(['[', '{']);
+                if is_in_collection && !is_reply(self.table, &self.table.rows[row]) {
+                    values_by_field.entry(field).or_default().insert(value);
                 }
             }
         }
-        // Some nodes periodically resend the values that they know (anti-entropy). If no message is lost, the receivers
-        // already have these values, so the field may not account for any sighting. Confirm such a field anyway if it
-        // eventually carries most of the values. A list of counters does not meet that condition. The loop above skips
-        // replies, because a reply lists values only to acknowledge them.
-        let mut confirmed_fields: BTreeSet<Field> = listed_values_by_field
+        values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.traced_values.len())
             .map(|(field, _)| field.clone())
-            .collect();
-        // Greedily confirm the field that accounts for the most remaining sightings. Break ties by earlier arrival.
-        while let Some((&best_field, _)) = sightings_by_field
-            .iter()
-            .max_by_key(|(_, arrivals)| (arrivals.len(), Reverse(arrivals.values().sum::<i64>())))
-        {
-            let covered_sightings = sightings_by_field.remove(best_field).unwrap_or_default();
-            sightings_by_field.retain(|_, arrivals| {
-                arrivals.retain(|sighting, _| !covered_sightings.contains_key(sighting));
-                !arrivals.is_empty()
-            });
-            confirmed_fields.insert(best_field.clone());
-        }
-        self.trusted_fields = confirmed_fields;
+            .collect()
     }
+
+    /// Returns the sightings that each trusted field accounts for.
+    fn sightings_by_field(&self, sightings: &Sightings) -> BTreeMap<&Field, Arrivals<'_>> {
+        let mut sightings_by_field: BTreeMap<&Field, Arrivals<'_>> = BTreeMap::new();
+        for value in &self.traced_values {
+            let Some(sightings_by_node) = sightings.get(value) else {
+                continue;
+            };
+            for (row, field) in self.trusted_occurrences(value) {
+                let message = &self.table.rows[row];
+                if let Some(arrival_us) = message.received_us
+                    && let Some(&sighting_us) = sightings_by_node.get(&message.dest)
+                    && arrival_us <= sighting_us
+                {
+                    let arrivals = sightings_by_field.entry(field).or_default();
+                    arrivals.entry((value, message.dest)).or_insert(arrival_us);
+                }
+            }
+        }
+        sightings_by_field
+    }
+}
+
+/// Picks fields that together account for all of these sightings. Each step greedily takes the
+/// field with the most remaining sightings, and breaks ties by earlier arrival.
+fn cover_sightings(mut sightings_by_field: BTreeMap<&Field, Arrivals<'_>>) -> Vec<Field> {
+    let mut fields = Vec::new();
+    while let Some((&best_field, _)) = sightings_by_field
+        .iter()
+        .max_by_key(|(_, arrivals)| (arrivals.len(), Reverse(arrivals.values().sum::<i64>())))
+    {
+        let covered_sightings = sightings_by_field.remove(best_field).unwrap_or_default();
+        sightings_by_field.retain(|_, arrivals| {
+            arrivals.retain(|sighting, _| !covered_sightings.contains_key(sighting));
+            !arrivals.is_empty()
+        });
+        fields.push(best_field.clone());
+    }
+    fields
 }
