@@ -8,10 +8,15 @@ use crate::history::{Kind, Operation};
 /// The request for node *i* is sent by client thread *i*, which is assigned to that node. There must therefore be at
 /// least as many threads as nodes.
 pub struct EachNode {
-    /// For each node, its request and the number of attempts that remain.
-    requests: Vec<(Invocation, u32)>,
+    /// The request for each node.
+    requests: Vec<Request>,
     /// The nodes whose request still has to be sent or retried.
     pending_nodes: Vec<usize>,
+}
+
+struct Request {
+    invocation: Invocation,
+    attempts_left: u32,
 }
 
 impl EachNode {
@@ -24,7 +29,10 @@ impl EachNode {
         EachNode {
             requests: nodes
                 .iter()
-                .map(|node| (request_for(node), attempts))
+                .map(|node| Request {
+                    invocation: request_for(node),
+                    attempts_left: attempts,
+                })
                 .collect(),
             pending_nodes: (0..nodes.len()).rev().collect(),
         }
@@ -33,13 +41,14 @@ impl EachNode {
 
 impl Generator for EachNode {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let is_ready = |&node: &usize| self.requests[node].1 > 0 && turn.threads.is_free(node);
+        let is_ready =
+            |&node: &usize| self.requests[node].attempts_left > 0 && turn.threads.is_free(node);
         match self.pending_nodes.iter().rposition(is_ready) {
             Some(position) => {
                 let node = self.pending_nodes.remove(position);
-                let (request, attempts_left) = &mut self.requests[node];
-                *attempts_left -= 1;
-                Next::invoke(node, turn.now, request.clone())
+                let request = &mut self.requests[node];
+                request.attempts_left -= 1;
+                Next::invoke(node, turn.now, request.invocation.clone())
             }
             None if turn.threads.all_free() => Next::Done,
             None => Next::Wait(None),
@@ -50,10 +59,11 @@ impl Generator for EachNode {
         if !operation.is_client() || !matches!(operation.kind, Kind::Fail | Kind::Info) {
             return;
         }
-        let node = self
-            .requests
-            .iter()
-            .position(|(request, _)| request.f == operation.f && request.value == operation.value);
-        self.pending_nodes.extend(node);
+        let node = self.requests.iter().position(|Request { invocation, .. }| {
+            invocation.f == operation.f && invocation.value == operation.value
+        });
+        if let Some(node) = node {
+            self.pending_nodes.push(node);
+        }
     }
 }

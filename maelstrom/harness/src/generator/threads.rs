@@ -181,8 +181,12 @@ impl Threads {
 
 fn positions_of_ones(mut bits: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
+        if bits == 0 {
+            return None;
+        }
         let bit = bits.trailing_zeros() as usize;
-        bits &= bits.checked_sub(1)?;
+        // Clear the lowest set bit.
+        bits &= bits - 1;
         Some(bit)
     })
 }
