@@ -8,6 +8,10 @@ use super::Service;
 use crate::edn::Value;
 use crate::seed::ChaCha8Rng;
 
+// Maelstrom's error codes.
+const KEY_DOES_NOT_EXIST: u32 = 20;
+const PRECONDITION_FAILED: u32 = 22;
+
 /// The JSON text of a key. Any JSON value can be a key. For example, `1`, `1.0` and `"1"` are three different keys.
 pub(super) type Key = String;
 
@@ -82,38 +86,42 @@ impl<'a> Request<'a> {
 
     /// Returns the effect of the request. `current` is the key's value, or `None` if the key does not exist.
     pub fn apply(&self, current: Option<&Json>) -> Effect {
-        match (self.action, current) {
-            (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
-            (Action::Write { value }, _) => (json!({ "type": "write_ok" }), Some(value.clone())),
-            (Action::Cas { from, to, .. }, Some(value)) if value == from => cas_success(to),
-            (
-                Action::Cas {
-                    from,
-                    quotes_strings,
-                    ..
-                },
-                Some(value),
-            ) => {
-                // Keep Maelstrom's exact wording, because some programs parse it.
-                let value = Value::from_json(value);
-                let from = if quotes_strings {
-                    Value::from_json(from).to_string()
-                } else {
-                    clojure_text(from)
-                };
-                error_response(22, &format!("current value {value} is not {from}"))
-            }
-            (
-                Action::Cas {
-                    to,
-                    create_if_not_exists,
-                    ..
-                },
-                None,
-            ) if create_if_not_exists => cas_success(to),
-            (Action::Read | Action::Cas { .. }, None) => error_response(20, "key does not exist"),
+        match self.action {
+            Action::Read => match current {
+                Some(value) => (json!({ "type": "read_ok", "value": value }), None),
+                None => missing_key_error(),
+            },
+            Action::Write { value } => (json!({ "type": "write_ok" }), Some(value.clone())),
+            Action::Cas {
+                from,
+                to,
+                create_if_not_exists,
+                quotes_strings,
+            } => match current {
+                Some(value) if value == from => cas_success(to),
+                Some(value) => mismatch_error(value, from, quotes_strings),
+                None if create_if_not_exists => cas_success(to),
+                None => missing_key_error(),
+            },
         }
     }
+}
+
+fn missing_key_error() -> Effect {
+    error_response(KEY_DOES_NOT_EXIST, "key does not exist")
+}
+
+/// Returns the error for a compare-and-set that expected `from` and found `current`.
+fn mismatch_error(current: &Json, from: &Json, quotes_strings: bool) -> Effect {
+    // Keep Maelstrom's exact wording, because some programs parse it.
+    let current = Value::from_json(current);
+    let from = if quotes_strings {
+        Value::from_json(from).to_string()
+    } else {
+        clojure_text(from)
+    };
+    let text = format!("current value {current} is not {from}");
+    error_response(PRECONDITION_FAILED, &text)
 }
 
 fn cas_success(to: &Json) -> Effect {
@@ -145,8 +153,9 @@ impl Service for LinKv {
     fn handle(&mut self, _: &str, body: &Json, _: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?;
         let (response, written_value) = request.apply(self.values.get(&request.key));
-        self.values
-            .extend(written_value.map(|value| (request.key, value)));
+        if let Some(value) = written_value {
+            self.values.insert(request.key, value);
+        }
         Some(response)
     }
 }

@@ -47,13 +47,13 @@ impl Service for SeqKv {
         let index = rng.random_range(self.index(requester)..=self.newest_state);
         let sampled_value = self.value(&request.key, self.retained_state(index));
         let (response, written_value) = request.apply(sampled_value);
-        let (index, response) =
-            if written_value.is_none() || written_value.as_ref() == sampled_value {
-                (index, response)
-            } else {
-                let response = self.append_state(request);
-                (self.newest_state, response)
-            };
+        let changes_state = written_value.is_some_and(|value| sampled_value != Some(&value));
+        let (index, response) = if changes_state {
+            let response = self.append_state(request);
+            (self.newest_state, response)
+        } else {
+            (index, response)
+        };
         self.requester_indices.insert(requester.to_owned(), index);
         Some(response)
     }
@@ -83,11 +83,13 @@ impl SeqKv {
     fn append_state(&mut self, request: Request<'_>) -> Json {
         let (response, written_value) = request.apply(self.value(&request.key, self.newest_state));
         self.newest_state += 1;
-        let written_key = written_value.map(|value| {
+        let written_key = if let Some(value) = written_value {
             let versions = self.versions.entry(request.key.clone()).or_default();
             versions.push_back((self.newest_state, value));
-            request.key
-        });
+            Some(request.key)
+        } else {
+            None
+        };
         self.written_keys.push_back(written_key);
         if self.written_keys.len() as u64 == RETAINED_STATES {
             self.drop_oldest_state();
