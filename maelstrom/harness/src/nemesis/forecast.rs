@@ -44,8 +44,11 @@ impl Nemesis {
         let mut split_at = None;
         while let Some(at) = self.next_at().filter(|at| *at < time_limit) {
             self.act(at, &mut cx);
-            let is_split = cx.faults.borrow().is_split(nodes.len());
-            split_at = is_split.then(|| split_at.unwrap_or(at));
+            if !cx.faults.borrow().is_split(nodes.len()) {
+                split_at = None;
+            } else if split_at.is_none() {
+                split_at = Some(at);
+            }
         }
         time_limit - split_at.unwrap_or(time_limit)
     }

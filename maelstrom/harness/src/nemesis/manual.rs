@@ -3,20 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::partition::{Blocked, cut_links, partition_end_record};
-use super::process::{KILL, PAUSE, Transition, apply_transition};
+use super::partition::{Blocked, cut_links, end_partition};
+use super::process::{KILL, PAUSE, RESTART, RESUME, Transition, apply_transition};
 use super::{Delays, Duplication, Fault, FaultContext, FaultRecord, Loss};
 use crate::edn::Value;
 use crate::history::Operation;
 use crate::net::FaultId;
 use crate::steering::Command;
 use crate::trace::Faults;
-
-/// The state transition that restarts a killed node.
-const RESTART: Transition = KILL[1];
-
-/// The state transition that resumes a paused node.
-const RESUME: Transition = PAUSE[1];
 
 /// The active faults that were started manually.
 #[derive(Default)]
@@ -41,9 +35,9 @@ impl ManualFaults {
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         match command {
-            Command::Kill { node } => self.stop_node(node, KILL, cx),
+            Command::Kill { node } => self.stop_node(node, KILL, RESTART, cx),
             Command::Restart { node } => self.recover_node(node_index(node, cx), RESTART, cx),
-            Command::Pause { node } => self.stop_node(node, PAUSE, cx),
+            Command::Pause { node } => self.stop_node(node, PAUSE, RESUME, cx),
             Command::Resume { node } => self.recover_node(node_index(node, cx), RESUME, cx),
             Command::Cut { groups, one_way } => self.cut_between_groups(groups, *one_way, cx),
             Command::Lose { share: probability } => {
@@ -91,13 +85,13 @@ impl ManualFaults {
             }
         }
         if !self.blocked.is_empty() {
-            self.partition_id = Some(cut_links(&self.blocked, cx).0);
+            let (partition_id, _) = cut_links(&self.blocked, cx);
+            self.partition_id = Some(partition_id);
         }
         let is_active = |name: &str| faults.in_force().any(|fault| fault.name == name);
-        let faults_to_stop = NON_PARTITION_FAULTS
+        NON_PARTITION_FAULTS
             .into_iter()
-            .filter(|(name, _)| is_active(name));
-        faults_to_stop
+            .filter(|(name, _)| is_active(name))
             .map(|(_, f)| FaultRecord {
                 f,
                 request: Value::Nil,
@@ -111,7 +105,7 @@ impl ManualFaults {
         let mut records = self.heal_network(cx);
         let (killed, paused): (Vec<_>, Vec<_>) = std::mem::take(&mut self.stopped_nodes)
             .into_iter()
-            .partition(|(_, (f, ..))| *f == RESTART.0);
+            .partition(|(_, transition)| transition.f == RESTART.f);
         for (node, transition) in killed.into_iter().chain(paused) {
             records.extend(self.recover_node(node, transition, cx));
         }
@@ -121,7 +115,8 @@ impl ManualFaults {
     fn stop_node(
         &mut self,
         node: &str,
-        [stop_transition, recovery_transition]: [Transition; 2],
+        stop_transition: Transition,
+        recovery_transition: Transition,
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let node = node_index(node, cx);
@@ -152,17 +147,18 @@ impl ManualFaults {
         one_way: bool,
         cx: &FaultContext<'_>,
     ) -> Vec<FaultRecord> {
-        for (group_index, receivers) in groups.iter().enumerate() {
+        let is_blocked = |sender_group: usize, receiver_group: usize| {
+            if one_way {
+                sender_group == 0 && receiver_group > 0
+            } else {
+                sender_group != receiver_group
+            }
+        };
+        for (receiver_group, receivers) in groups.iter().enumerate() {
             let senders: BTreeSet<usize> = groups
                 .iter()
                 .enumerate()
-                .filter(|(sender_group, _)| {
-                    if one_way {
-                        *sender_group == 0 && group_index > 0
-                    } else {
-                        *sender_group != group_index
-                    }
-                })
+                .filter(|(sender_group, _)| is_blocked(*sender_group, receiver_group))
                 .flat_map(|(_, group)| group)
                 .map(|name| node_index(name, cx))
                 .collect();
@@ -178,8 +174,7 @@ impl ManualFaults {
         let mut records = Vec::new();
         // A changed partition is recorded as the end of the old partition and the start of a new one.
         if let Some(previous) = self.partition_id.replace(partition_id) {
-            cx.faults.borrow_mut().remove(previous);
-            records.push(partition_end_record());
+            records.push(end_partition(previous, cx));
         }
         records.push(FaultRecord {
             f: "start-partition",
@@ -194,11 +189,12 @@ impl ManualFaults {
         self.blocked.clear();
         let mut records = Vec::new();
         if let Some(partition_id) = self.partition_id.take() {
-            cx.faults.borrow_mut().remove(partition_id);
-            records.push(partition_end_record());
+            records.push(end_partition(partition_id, cx));
         }
-        for fault in [&mut self.loss, &mut self.duplication, &mut self.delays] {
-            records.extend(fault.take().map(|mut fault| fault.stop(cx)));
+        for slot in [&mut self.loss, &mut self.duplication, &mut self.delays] {
+            if let Some(mut fault) = slot.take() {
+                records.push(fault.stop(cx));
+            }
         }
         records
     }
@@ -220,7 +216,10 @@ fn replace_fault(
     fault: impl Fault + 'static,
     cx: &mut FaultContext<'_>,
 ) -> Vec<FaultRecord> {
-    let mut records = Vec::from_iter(slot.take().map(|mut previous| previous.stop(cx)));
+    let mut records = Vec::new();
+    if let Some(mut previous) = slot.take() {
+        records.push(previous.stop(cx));
+    }
     if probability > 0.0 {
         records.push(slot.insert(Box::new(fault)).start(cx));
     }

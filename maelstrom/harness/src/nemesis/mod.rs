@@ -232,6 +232,18 @@ impl Schedule {
         }
     }
 
+    /// Returns the time of the next start or stop, if any. The latest change happened at `at`.
+    fn sample_next_change(&self, at: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
+        match self.timing {
+            Timing::Every(interval, duration) => {
+                let mean = if self.is_active { duration } else { interval };
+                Some(at + mean.mul_f64(2.0 * rng.random::<f64>()))
+            }
+            Timing::Between(_, to) if self.is_active => to,
+            Timing::Between(..) => None,
+        }
+    }
+
     /// Starts or stops a skipped fault on a dummy network. The dry run consumes the same random numbers as a real start
     /// or stop, so skipping one fault does not change the times and targets of later faults.
     fn dry_run(&mut self, cx: &mut FaultContext<'_>) {
@@ -317,18 +329,7 @@ impl Nemesis {
         let schedule = due_schedules.min_by_key(|schedule| schedule.next_at)?;
         let at = schedule.next_at?;
         schedule.is_active = !schedule.is_active;
-        schedule.next_at = match schedule.timing {
-            Timing::Every(interval, duration) => {
-                let mean = if schedule.is_active {
-                    duration
-                } else {
-                    interval
-                };
-                Some(at + mean.mul_f64(2.0 * cx.rng.random::<f64>()))
-            }
-            Timing::Between(_, to) if schedule.is_active => to,
-            Timing::Between(..) => None,
-        };
+        schedule.next_at = schedule.sample_next_change(at, cx.rng);
         if schedule.is_active {
             schedule.is_skipped = !self.kept_starts.contains(self.start_count);
             self.start_count += 1;

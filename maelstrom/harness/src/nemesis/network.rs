@@ -83,14 +83,16 @@ impl Fault for AllLinksFault {
             LinkFault::Delay { probability, .. } => probability.into(),
             LinkFault::LatencyFactor(factor) => factor.into(),
         };
-        fault_record(self.operation_names()[0], parameter)
+        let [start_name, _] = self.operation_names();
+        fault_record(start_name, parameter)
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         if let Some(id) = self.id.take() {
             cx.faults.borrow_mut().remove(id);
         }
-        fault_record(self.operation_names()[1], Value::Nil)
+        let [_, stop_name] = self.operation_names();
+        fault_record(stop_name, Value::Nil)
     }
 
     fn name(&self) -> String {

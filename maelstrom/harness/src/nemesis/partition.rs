@@ -85,19 +85,17 @@ fn small_ring(ring: &[usize]) -> Blocked {
     let node_count = ring.len();
     let majority = node_count / 2 + 1;
     let window = |start: usize| (0..majority).map(move |k| ring[(start + k) % node_count]);
-    (0..node_count)
-        .map(|start| {
-            let reachable: BTreeSet<usize> = window(start).collect();
-            let middle_node = ring[(start + majority / 2) % node_count];
-            (
-                middle_node,
-                ring.iter()
-                    .copied()
-                    .filter(|node| !reachable.contains(node))
-                    .collect(),
-            )
-        })
-        .collect()
+    let mut blocked = Blocked::new();
+    for start in 0..node_count {
+        let reachable: BTreeSet<usize> = window(start).collect();
+        let middle_node = ring[(start + majority / 2) % node_count];
+        let unreachable = ring
+            .iter()
+            .copied()
+            .filter(|node| !reachable.contains(node));
+        blocked.insert(middle_node, unreachable.collect());
+    }
+    blocked
 }
 
 /// Builds a `MajoritiesRing` partition for a large cluster. Initially, each node is linked only to itself. The function
@@ -167,15 +165,19 @@ impl LinkGraph {
         rng: &mut ChaCha8Rng,
     ) -> Option<usize> {
         let nodes = &self.nodes_by_degree[degree];
-        let is_eligible = |node: &&usize| {
-            unlinked_to.is_none_or(|unlinked_to| !self.is_linked(**node, unlinked_to))
-        };
+        let is_eligible =
+            |node: usize| unlinked_to.is_none_or(|other| !self.is_linked(node, other));
         for _ in 0..MAX_SAMPLE_ATTEMPTS {
-            if let Some(node) = Some(nodes.choose(rng)?).filter(is_eligible) {
-                return Some(*node);
+            let node = *nodes.choose(rng)?;
+            if is_eligible(node) {
+                return Some(node);
             }
         }
-        nodes.iter().filter(is_eligible).choose(rng).copied()
+        nodes
+            .iter()
+            .filter(|node| is_eligible(**node))
+            .choose(rng)
+            .copied()
     }
 
     fn add(&mut self, a: usize, b: usize) {

@@ -49,45 +49,67 @@ impl fmt::Display for Target {
     }
 }
 
-/// A change in a node's state, as `(function, state, action)`. `function` is the `:f` field of the history entry, such
-/// as `kill`. `state` is the node's state afterward, such as `killed`. `action` takes a node index and returns the
-/// `Action` that makes the change.
-pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
+/// A change in a node's state.
+#[derive(Clone, Copy)]
+pub(super) struct Transition {
+    /// The `:f` field of the history entry, such as `kill`.
+    pub f: &'static str,
+    /// The node's state afterward, such as `killed`.
+    state: &'static str,
+    /// Takes a node index, and returns the action that makes the change.
+    action: fn(usize) -> Action,
+}
 
-/// The transitions that kill a node and restart it.
-pub(super) const KILL: [Transition; 2] = [
-    ("kill", "killed", Action::Kill),
-    ("start", "started", Action::Restart),
-];
-/// The transitions that pause a node and resume it.
-pub(super) const PAUSE: [Transition; 2] = [
-    ("pause", "paused", Action::Pause),
-    ("resume", "resumed", Action::Resume),
-];
+pub(super) const KILL: Transition = Transition {
+    f: "kill",
+    state: "killed",
+    action: Action::Kill,
+};
+
+pub(super) const RESTART: Transition = Transition {
+    f: "start",
+    state: "started",
+    action: Action::Restart,
+};
+
+pub(super) const PAUSE: Transition = Transition {
+    f: "pause",
+    state: "paused",
+    action: Action::Pause,
+};
+
+pub(super) const RESUME: Transition = Transition {
+    f: "resume",
+    state: "resumed",
+    action: Action::Resume,
+};
 
 /// Returns the action for a history entry whose `:f` field is `kill`, `start`, `pause` or `resume`. Returns `None` for
 /// any other `f`.
 pub(crate) fn action_for_function(f: &str) -> Option<fn(usize) -> Action> {
-    let mut transitions = [KILL, PAUSE].into_iter().flatten();
-    let transition = transitions.find(|(function, ..)| *function == f);
-    transition.map(|(_, _, action)| action)
+    [KILL, RESTART, PAUSE, RESUME]
+        .into_iter()
+        .find(|transition| transition.f == f)
+        .map(|transition| transition.action)
 }
 
 /// Kills a node and restarts it immediately.
 pub(crate) fn kill_and_restart(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
     let name = Value::from(cx.nodes[node].as_str());
-    let records = KILL.map(|transition| apply_transition(cx, &[node], name.clone(), transition));
-    records.into()
+    vec![
+        apply_transition(cx, &[node], name.clone(), KILL),
+        apply_transition(cx, &[node], name, RESTART),
+    ]
 }
 
 /// Kills these nodes.
 pub(crate) fn kill(nodes: &[usize], cx: &mut FaultContext<'_>) -> FaultRecord {
-    apply_transition(cx, nodes, Value::Nil, KILL[0])
+    apply_transition(cx, nodes, Value::Nil, KILL)
 }
 
 /// Restarts these nodes.
 pub(crate) fn restart(nodes: &[usize], cx: &mut FaultContext<'_>) -> FaultRecord {
-    apply_transition(cx, nodes, Value::Nil, KILL[1])
+    apply_transition(cx, nodes, Value::Nil, RESTART)
 }
 
 newtype_faults! { NodeOutage:
@@ -100,7 +122,7 @@ newtype_faults! { NodeOutage:
 impl Kill {
     /// Kills the target nodes each time the fault starts.
     pub fn of(target: Target) -> Kill {
-        Kill(NodeOutage::new(target, KILL))
+        Kill(NodeOutage::new(target, KILL, RESTART))
     }
 
     /// Kills one node at a time.
@@ -112,7 +134,7 @@ impl Kill {
 impl Pause {
     /// Pauses the target nodes each time the fault starts.
     pub fn of(target: Target) -> Pause {
-        Pause(NodeOutage::new(target, PAUSE))
+        Pause(NodeOutage::new(target, PAUSE, RESUME))
     }
 
     /// Pauses one node at a time.
@@ -124,15 +146,17 @@ impl Pause {
 /// Kills or pauses nodes, and later restarts or resumes them.
 struct NodeOutage {
     target: Target,
-    transitions: [Transition; 2],
+    failure: Transition,
+    recovery: Transition,
     affected_nodes: Vec<usize>,
 }
 
 impl NodeOutage {
-    fn new(target: Target, transitions: [Transition; 2]) -> NodeOutage {
+    fn new(target: Target, failure: Transition, recovery: Transition) -> NodeOutage {
         NodeOutage {
             target,
-            transitions,
+            failure,
+            recovery,
             affected_nodes: Vec::new(),
         }
     }
@@ -141,21 +165,16 @@ impl NodeOutage {
 impl Fault for NodeOutage {
     fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         self.affected_nodes = self.target.sample(cx.nodes.len(), cx.rng);
-        apply_transition(
-            cx,
-            &self.affected_nodes,
-            self.target.to_edn(),
-            self.transitions[0],
-        )
+        apply_transition(cx, &self.affected_nodes, self.target.to_edn(), self.failure)
     }
 
     fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
         let nodes = std::mem::take(&mut self.affected_nodes);
-        apply_transition(cx, &nodes, Value::keyword("all"), self.transitions[1])
+        apply_transition(cx, &nodes, Value::keyword("all"), self.recovery)
     }
 
     fn name(&self) -> String {
-        format!("{} {}", self.transitions[0].0, self.target)
+        format!("{} {}", self.failure.f, self.target)
     }
 }
 
@@ -165,7 +184,7 @@ pub(super) fn apply_transition(
     cx: &mut FaultContext<'_>,
     nodes: &[usize],
     request: Value,
-    (f, state, action): Transition,
+    Transition { f, state, action }: Transition,
 ) -> FaultRecord {
     cx.actions.extend(nodes.iter().copied().map(action));
     let entry = |&node: &usize| (Value::from(cx.nodes[node].as_str()), Value::keyword(state));

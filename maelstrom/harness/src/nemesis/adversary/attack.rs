@@ -18,6 +18,7 @@ mod freeze;
 mod network;
 mod trickle;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -48,36 +49,64 @@ const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// `INITIAL_TIMEOUT` instead.
 const ROUND_TIMEOUT_FACTOR: f64 = 3.0;
 
-/// A scheduled task of the attack. A `usize` field is a node's index.
+/// A scheduled task of the attack. A `usize` field is a node's index. A task with a `round` number
+/// is ignored once that round is over.
 #[derive(Clone, Copy, Debug)]
 enum Task {
     StartAttack,
-    /// Starts a freeze. The first field is the round number. The second is the freeze's maximum length, as a multiple of
-    /// the failover time.
-    StartFreeze(u64, f64),
-    /// Ends the freeze of the round with this number.
-    EndFreeze(u64),
-    /// Times out the round with this number if its end condition has not been met.
-    TimeOut(u64),
-    /// Ends the round with this number.
-    EndRound(u64),
-    /// Sends a probe. The field is a copy of `ProbeState::generation`. The task is ignored if that counter has changed
-    /// since the task was scheduled.
-    Probe(u64),
+    /// Starts a freeze that lasts at most `length_factor` times the failover time.
+    StartFreeze {
+        round: u64,
+        length_factor: f64,
+    },
+    EndFreeze {
+        round: u64,
+    },
+    /// Times out the round if its end condition has not been met.
+    TimeOut {
+        round: u64,
+    },
+    EndRound {
+        round: u64,
+    },
+    /// Sends a probe, unless `ProbeState::generation` has changed since the task was scheduled.
+    Probe {
+        generation: u64,
+    },
     Send(Request),
     /// Handles the start of an election by the given node.
     CandidacySeen(usize),
-    /// Handles a takeover, in which a node becomes the leader. The fields are the node and the ID of the first message
-    /// that it sent as leader.
-    TakeoverSeen(usize, u64),
+    /// Handles a takeover, in which `node` becomes the leader. `first_id` is the ID of the first
+    /// message that it sent as leader.
+    TakeoverSeen {
+        node: usize,
+        first_id: u64,
+    },
     /// Handles the acknowledgement of a write request.
     Acknowledged(Request),
     /// Kills the given node and restarts it immediately.
     Crash(usize),
     /// Lets the connected nodes hear a muted leader again.
     Unmute,
-    /// Takes a step of the trickle in the round with this number.
-    Trickle(u64, trickle::Step),
+    /// Takes a step of the trickle in a round.
+    Trickle {
+        round: u64,
+        step: trickle::Step,
+    },
+}
+
+impl Task {
+    /// Returns the number of the round in which the task must run, or `None` if any round will do.
+    fn round(self) -> Option<u64> {
+        match self {
+            Task::StartFreeze { round, .. }
+            | Task::EndFreeze { round }
+            | Task::TimeOut { round }
+            | Task::EndRound { round }
+            | Task::Trickle { round, .. } => Some(round),
+            _ => None,
+        }
+    }
 }
 
 /// The state of an adversary from the time it starts until it stops.
@@ -172,11 +201,40 @@ impl Attack {
         attack
     }
 
+    fn run_task(&mut self, task: Task, cx: &mut FaultContext<'_>) {
+        if task.round().is_some_and(|round| round != self.round.number) {
+            return;
+        }
+        match task {
+            Task::StartAttack => self.start_setup_round(),
+            Task::StartFreeze { length_factor, .. } => self.start_freeze(length_factor, cx),
+            Task::EndFreeze { .. } => self.end_freeze(cx),
+            Task::TimeOut { .. } => {
+                if self.awaits_end_condition {
+                    self.on_timeout(cx);
+                }
+            }
+            Task::EndRound { .. } => self.start_next_round(cx),
+            Task::Probe { generation } => self.send_probe(generation, cx),
+            Task::Send(request) => self.requests.push(request),
+            Task::CandidacySeen(node) => {
+                if self.try_move(Move::LateAtCandidacy) {
+                    self.deliver_messages_to(node, cx);
+                }
+            }
+            Task::TakeoverSeen { node, first_id } => self.on_takeover(node, first_id, cx),
+            Task::Acknowledged(request) => self.on_acknowledgement(request, cx),
+            Task::Crash(node) => self.crash_nodes(&[node], "right after it sent a message", cx),
+            Task::Unmute => self.unmute_leader(cx),
+            Task::Trickle { step, .. } => self.run_trickle_step(step, cx),
+        }
+    }
+
     fn start_setup_round(&mut self) {
         // `Move::Round` stands for the round itself, so this call records that the round has started.
         self.try_move(Move::Round);
         self.schedule_fallback_probe();
-        self.schedule(INITIAL_TIMEOUT, Task::TimeOut(0));
+        self.schedule(INITIAL_TIMEOUT, Task::TimeOut { round: 0 });
     }
 
     fn start_next_round(&mut self, cx: &mut FaultContext<'_>) {
@@ -187,17 +245,7 @@ impl Attack {
             self.records = self.end(cx);
             return;
         };
-        self.round = Round::sample(self.seed, self.probabilities, number);
-        self.rng = self.choice_seed.stream(&format!("adversary dice {number}"));
-        self.try_move(Move::Round);
-        self.probes.stop();
-        self.sent_count = 0;
-        self.awaits_end_condition = true;
-        self.candidate = None;
-        self.new_leader = None;
-        self.held_since = None;
-        self.trickle = None;
-        self.is_leader_muted = false;
+        self.reset_for_round(number);
         if self.start_absence_round(cx) {
             return;
         }
@@ -209,6 +257,25 @@ impl Attack {
             self.round = self.round.undisturbed();
             return self.start_trickle(plan, cx);
         }
+        self.start_ordinary_round(cx);
+    }
+
+    /// Samples the plan of round `number`, and clears what the previous round has observed.
+    fn reset_for_round(&mut self, number: u64) {
+        self.round = Round::sample(self.seed, self.probabilities, number);
+        self.rng = self.choice_seed.stream(&format!("adversary dice {number}"));
+        self.try_move(Move::Round);
+        self.probes.stop();
+        self.sent_count = 0;
+        self.awaits_end_condition = true;
+        self.candidate = None;
+        self.new_leader = None;
+        self.held_since = None;
+        self.trickle = None;
+        self.is_leader_muted = false;
+    }
+
+    fn start_ordinary_round(&mut self, cx: &mut FaultContext<'_>) {
         self.choose_isolated_nodes(cx);
         self.send_burst(cx);
         self.round_start = self.now;
@@ -223,23 +290,28 @@ impl Attack {
     }
 
     fn schedule_timeout(&mut self) {
-        let timeout = match (self.round.end_condition, self.failover_time) {
-            (EndCondition::Time(factor), _) => self.failover_multiple(factor),
-            (EndCondition::Acknowledgement, None) => INITIAL_TIMEOUT,
-            _ if self.round.freeze.is_some() => {
-                self.failover_multiple(ROUND_TIMEOUT_FACTOR + freeze::MAX_FREEZE_FACTOR)
-            }
-            _ => self.failover_multiple(ROUND_TIMEOUT_FACTOR),
-        };
-        self.schedule(timeout, Task::TimeOut(self.round.number));
+        let round = self.round.number;
+        self.schedule(self.round_timeout(), Task::TimeOut { round });
+    }
+
+    fn round_timeout(&self) -> Duration {
+        if let EndCondition::Time(factor) = self.round.end_condition {
+            return self.failover_multiple(factor);
+        }
+        let awaits_first_failover = self.round.end_condition == EndCondition::Acknowledgement
+            && self.failover_time.is_none();
+        if awaits_first_failover {
+            INITIAL_TIMEOUT
+        } else if self.round.freeze.is_some() {
+            self.failover_multiple(ROUND_TIMEOUT_FACTOR + freeze::MAX_FREEZE_FACTOR)
+        } else {
+            self.failover_multiple(ROUND_TIMEOUT_FACTOR)
+        }
     }
 
     fn schedule_timeout_and_probes(&mut self) {
         self.schedule_timeout();
-        if matches!(
-            self.round.end_condition,
-            EndCondition::Takeover | EndCondition::VoteReply
-        ) {
+        if self.round.ends_with_election() {
             return;
         }
         if self.try_move(Move::EarlyWrites) {
@@ -258,7 +330,7 @@ impl Attack {
         }
         // If no write was acknowledged and the failover time is still unknown, assume that the cluster never fails
         // over. Set the default failover time, so that later rounds do not wait for the long `INITIAL_TIMEOUT`.
-        if self.round.number > 0 && self.round.end_condition == EndCondition::Acknowledgement {
+        if !self.round.is_setup() && self.round.end_condition == EndCondition::Acknowledgement {
             self.failover_time.get_or_insert(DEFAULT_FAILOVER_TIME);
         }
         self.start_next_round(cx);
@@ -283,6 +355,33 @@ impl Attack {
         self.start_probing();
     }
 
+    /// Called when the connected `node` makes a broadcast.
+    fn on_broadcast(&mut self, node: usize, observation: Observation) {
+        let is_first_broadcast = self.last_broadcaster.is_none();
+        self.last_broadcaster = Some(node);
+        // In the setup round, the first broadcast suggests that the cluster has a leader or is
+        // electing one.
+        if is_first_broadcast && self.round.is_setup() {
+            self.start_probing();
+        }
+        match observation {
+            Observation::Candidacy => {
+                self.candidate = Some(node);
+                self.update_freeze_on_election();
+                if self.is_leader_muted {
+                    self.schedule(Duration::ZERO, Task::Unmute);
+                }
+            }
+            // Ignore a repeated takeover by the same node. It may be a false alarm, because a
+            // leader's replies to several late messages can look like a new election.
+            Observation::Takeover(first_id) if self.new_leader != Some(node) => {
+                self.new_leader = Some(node);
+                self.schedule(Duration::ZERO, Task::TakeoverSeen { node, first_id });
+            }
+            _ => {}
+        }
+    }
+
     /// Called when `node` takes over as leader. `first_id` is the ID of the first message that the node sent as leader.
     fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
         self.record_description("takeover", format!("{} took over.", cx.nodes[node]));
@@ -295,10 +394,7 @@ impl Attack {
             // Keep the next round's partition from dropping the messages that were sent before the takeover.
             cx.faults.borrow_mut().protect_messages_before(first_id);
         }
-        if matches!(
-            self.round.end_condition,
-            EndCondition::Takeover | EndCondition::VoteReply
-        ) {
+        if self.round.ends_with_election() {
             self.schedule_round_end();
         } else if self.awaits_end_condition {
             self.start_probing();
@@ -332,7 +428,8 @@ impl Attack {
             0.0
         };
         let delay = self.failover_multiple(end_delay);
-        self.schedule(delay, Task::EndRound(self.round.number));
+        let round = self.round.number;
+        self.schedule(delay, Task::EndRound { round });
     }
 
     fn crash_nodes_at_round_end(&mut self, cx: &mut FaultContext<'_>) {
@@ -378,9 +475,9 @@ impl Attack {
             .mul_f64(factor)
     }
 
-    /// Returns the failover time multiplied by a random factor in `low..high`.
-    fn random_failover_multiple(&mut self, low: f64, high: f64) -> Duration {
-        let factor = self.rng.random_range(low..high);
+    /// Returns the failover time multiplied by a random factor from `factors`.
+    fn random_failover_multiple(&mut self, factors: Range<f64>) -> Duration {
+        let factor = self.rng.random_range(factors);
         self.failover_multiple(factor)
     }
 
@@ -412,27 +509,8 @@ impl Attacker for Attack {
         {
             self.schedule_round_end();
         }
-        if observation == Observation::NoBroadcast {
-            return;
-        }
-        // In the setup round, the first broadcast suggests that the cluster has a leader or is electing one.
-        if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
-            self.start_probing();
-        }
-        match observation {
-            Observation::Candidacy => {
-                self.candidate = Some(from);
-                self.update_freeze_on_election();
-                if self.is_leader_muted {
-                    self.schedule(Duration::ZERO, Task::Unmute);
-                }
-            }
-            // Ignore a repeated takeover by the same node. It may be a false alarm, because a leader's replies to
-            // several late messages can look like a new election.
-            Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
-                self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
-            }
-            _ => {}
+        if observation != Observation::NoBroadcast {
+            self.on_broadcast(from, observation);
         }
     }
 
@@ -447,30 +525,8 @@ impl Attacker for Attack {
 
     fn run_next_task(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.now = now;
-        let round = self.round.number;
-        match self.agenda.pop() {
-            Some(Task::StartAttack) => self.start_setup_round(),
-            Some(Task::StartFreeze(number, length)) if number == round => {
-                self.start_freeze(length, cx)
-            }
-            Some(Task::EndFreeze(number)) if number == round => self.end_freeze(cx),
-            Some(Task::TimeOut(number)) if number == round && self.awaits_end_condition => {
-                self.on_timeout(cx)
-            }
-            Some(Task::EndRound(number)) if number == round => self.start_next_round(cx),
-            Some(Task::Probe(generation)) => self.send_probe(generation, cx),
-            Some(Task::Send(request)) => self.requests.push(request),
-            Some(Task::CandidacySeen(node)) if self.try_move(Move::LateAtCandidacy) => {
-                self.deliver_messages_to(node, cx);
-            }
-            Some(Task::TakeoverSeen(node, first_id)) => self.on_takeover(node, first_id, cx),
-            Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
-            Some(Task::Crash(node)) => {
-                self.crash_nodes(&[node], "right after it sent a message", cx)
-            }
-            Some(Task::Unmute) => self.unmute_leader(cx),
-            Some(Task::Trickle(number, step)) if number == round => self.run_trickle_step(step, cx),
-            _ => {}
+        if let Some(task) = self.agenda.pop() {
+            self.run_task(task, cx);
         }
         std::mem::take(&mut self.records)
     }

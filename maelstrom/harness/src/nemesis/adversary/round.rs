@@ -78,6 +78,20 @@ pub(super) struct Burst {
     pub key: u64,
 }
 
+impl Burst {
+    fn sample(rng: &mut ChaCha8Rng, probabilities: Probabilities, round: u64) -> Burst {
+        let is_write_burst = rng.random_bool(probabilities.write_burst);
+        let has_burst = is_write_burst || rng.random();
+        // Skipping this draw without a burst would change the rounds that a seed produces.
+        let count = rng.random_range(1..=MAX_BURST_SIZE);
+        Burst {
+            is_write_burst,
+            count: if has_burst { count } else { 0 },
+            key: SHARED_KEY_COUNT + round % (KEY_COUNT - SHARED_KEY_COUNT),
+        }
+    }
+}
+
 /// The event that ends a round.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum EndCondition {
@@ -94,6 +108,43 @@ pub(super) enum EndCondition {
     Time(f64),
 }
 
+impl EndCondition {
+    fn sample(
+        rng: &mut ChaCha8Rng,
+        isolates_victim: bool,
+        has_rival_candidates: bool,
+    ) -> EndCondition {
+        let sample_time = |rng: &mut ChaCha8Rng| EndCondition::Time(rng.random_range(0.0..2.0));
+        // Moving this below the early returns would change the rounds that a seed produces.
+        let choice = rng.random_range(0..20);
+        if !isolates_victim {
+            return sample_time(rng);
+        }
+        if has_rival_candidates {
+            return EndCondition::Takeover;
+        }
+        match choice {
+            0..10 => EndCondition::Acknowledgement,
+            10..18 => EndCondition::Takeover,
+            18 => EndCondition::VoteReply,
+            _ => sample_time(rng),
+        }
+    }
+
+    /// Samples how long a round continues after this condition is met.
+    fn sample_delay(self, rng: &mut ChaCha8Rng) -> Option<f64> {
+        match self {
+            EndCondition::Acknowledgement => {
+                maybe_sample(rng, 0.3, |rng| rng.random_range(0.0..0.6))
+            }
+            // An end delay is more likely after a takeover than after an acknowledgement, because a
+            // new leader needs a few heartbeats to replicate the entries of earlier terms.
+            EndCondition::Takeover => maybe_sample(rng, 0.5, |rng| rng.random_range(0.0..1.0)),
+            EndCondition::VoteReply | EndCondition::Time(_) => None,
+        }
+    }
+}
+
 /// The timing of a freeze. A freeze holds back all messages for a while and then delivers them at once.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Freeze {
@@ -104,6 +155,18 @@ pub(super) enum Freeze {
     /// The freeze lasts from the start of one election to the start of the next election. This produces two rival
     /// candidates.
     AtCandidacy,
+}
+
+impl Freeze {
+    fn sample(rng: &mut ChaCha8Rng) -> Freeze {
+        if rng.random() {
+            return Freeze::AtCandidacy;
+        }
+        Freeze::Timed {
+            after: rng.random_range(0.0..1.5),
+            length: rng.random_range(0.3..1.5),
+        }
+    }
 }
 
 /// The plan for a round in which old messages trickle in to the isolated leader. Times are multiples of the failover
@@ -168,6 +231,16 @@ pub(super) enum Crash {
     All,
 }
 
+impl Crash {
+    fn sample(rng: &mut ChaCha8Rng) -> Crash {
+        match rng.random_range(0..4) {
+            0 => Crash::Victim,
+            1 => Crash::All,
+            _ => Crash::Sender(rng.random_range(1..=8)),
+        }
+    }
+}
+
 /// The plan for one round. Times are multiples of the failover time.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Round {
@@ -221,6 +294,18 @@ impl Round {
         }
     }
 
+    pub fn is_setup(&self) -> bool {
+        self.number == 0
+    }
+
+    /// Returns whether an event of an election ends the round.
+    pub fn ends_with_election(&self) -> bool {
+        matches!(
+            self.end_condition,
+            EndCondition::Takeover | EndCondition::VoteReply
+        )
+    }
+
     /// Removes every fault that would disturb a [`Trickle`] or an absence. Such a round ends a while after a write is
     /// acknowledged.
     pub fn undisturbed(self) -> Round {
@@ -238,13 +323,7 @@ impl Round {
 
     pub fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Round {
         let rng = &mut seed.stream(&format!("adversary round {number}"));
-        let is_write_burst = rng.random_bool(probabilities.write_burst);
-        let has_burst = is_write_burst || rng.random();
-        let burst = Burst {
-            is_write_burst,
-            count: u64::from(has_burst) * rng.random_range(1..=MAX_BURST_SIZE),
-            key: SHARED_KEY_COUNT + number % (KEY_COUNT - SHARED_KEY_COUNT),
-        };
+        let burst = Burst::sample(rng, probabilities, number);
         let base_round = Round {
             number,
             cut: Cut::Victim {
@@ -265,36 +344,17 @@ impl Round {
         } else {
             base_round.cut
         };
-        let freeze = maybe_sample(rng, probabilities.freeze, |rng| {
-            if rng.random() {
-                return Freeze::AtCandidacy;
-            }
-            Freeze::Timed {
-                after: rng.random_range(0.0..1.5),
-                length: rng.random_range(0.3..1.5),
-            }
-        });
+        let freeze = maybe_sample(rng, probabilities.freeze, Freeze::sample);
         // If there are rival candidates, end the round as soon as one of them takes over. The next round then separates
         // them immediately. If a bug lets both candidates win, the separation keeps each leader from deposing the
         // other.
         let has_rival_candidates = freeze == Some(Freeze::AtCandidacy) && rng.random_bool(0.8);
-        let end_condition = match rng.random_range(0..20) {
-            _ if cut != base_round.cut => EndCondition::Time(rng.random_range(0.0..2.0)),
-            _ if has_rival_candidates => EndCondition::Takeover,
-            0..10 => EndCondition::Acknowledgement,
-            10..18 => EndCondition::Takeover,
-            18 => EndCondition::VoteReply,
-            _ => EndCondition::Time(rng.random_range(0.0..2.0)),
-        };
-        let end_delay = match end_condition {
-            _ if has_rival_candidates => None,
-            EndCondition::Acknowledgement => {
-                maybe_sample(rng, 0.3, |rng| rng.random_range(0.0..0.6))
-            }
-            // An end delay is more likely after a takeover than after an acknowledgement, because a new leader needs a
-            // few heartbeats to replicate the entries of earlier terms.
-            EndCondition::Takeover => maybe_sample(rng, 0.5, |rng| rng.random_range(0.0..1.0)),
-            EndCondition::VoteReply | EndCondition::Time(_) => None,
+        let isolates_victim = cut == base_round.cut;
+        let end_condition = EndCondition::sample(rng, isolates_victim, has_rival_candidates);
+        let end_delay = if has_rival_candidates {
+            None
+        } else {
+            end_condition.sample_delay(rng)
         };
         Round {
             cut,
@@ -306,13 +366,7 @@ impl Round {
             has_late_messages_at_start: rng.random_bool(probabilities.late_delivery),
             has_late_messages_at_takeover: rng.random_bool(0.8),
             has_late_messages_at_candidacy: rng.random_bool(probabilities.late_delivery),
-            crash: maybe_sample(rng, probabilities.kill, |rng| {
-                match rng.random_range(0..4) {
-                    0 => Crash::Victim,
-                    1 => Crash::All,
-                    _ => Crash::Sender(rng.random_range(1..=8)),
-                }
-            }),
+            crash: maybe_sample(rng, probabilities.kill, Crash::sample),
             starts_absence: rng.random_bool(probabilities.absence),
             ..base_round
         }

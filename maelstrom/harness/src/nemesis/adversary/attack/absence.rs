@@ -9,7 +9,7 @@ use super::{Attack, format_node_names};
 use crate::nemesis::FaultContext;
 use crate::nemesis::adversary::Move;
 
-/// One missed election is common in ordinary rounds.
+/// The number of elections that the follower misses. Missing one is common even in ordinary rounds.
 const MISSED_ELECTIONS: u32 = 2;
 
 impl Attack {

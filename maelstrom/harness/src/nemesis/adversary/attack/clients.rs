@@ -8,6 +8,7 @@
 //! Most delays scale with the **failover time**, which is the time that the cluster takes to replace an isolated
 //! leader. A **move** is one action in a round. Minimizing a failing run removes some of its moves.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::seq::IndexedRandom;
@@ -26,6 +27,12 @@ const BURST_GAP: Duration = Duration::from_millis(2);
 /// Probing normally starts when the adversary sees evidence of a leader, but a leaderless cluster never produces such
 /// evidence. As a fallback, probing starts after this multiple of the failover time.
 const FALLBACK_PROBE_DELAY_FACTOR: f64 = 2.0;
+
+/// The delay before the first probe, as a range of multiples of the failover time.
+const FIRST_PROBE_DELAY_FACTORS: Range<f64> = 0.05..0.5;
+
+/// The time between two probes, as a range of multiples of the failover time.
+const PROBE_INTERVAL_FACTORS: Range<f64> = 0.15..0.45;
 
 /// A read or a write of a key.
 #[derive(Clone, Copy)]
@@ -57,19 +64,21 @@ impl Attack {
     /// write, is met.
     pub(super) fn start_probing(&mut self) {
         self.probes.generation += 1;
-        let delay = self.random_failover_multiple(0.05, 0.5);
-        self.schedule(delay, Task::Probe(self.probes.generation));
+        let delay = self.random_failover_multiple(FIRST_PROBE_DELAY_FACTORS);
+        let generation = self.probes.generation;
+        self.schedule(delay, Task::Probe { generation });
     }
 
     /// Starts probing after a long delay. A call to [`start_probing`](Attack::start_probing) in the meantime cancels
     /// this fallback.
     pub(super) fn schedule_fallback_probe(&mut self) {
-        self.schedule(
-            self.failover_multiple(FALLBACK_PROBE_DELAY_FACTOR),
-            Task::Probe(self.probes.generation),
-        );
+        let delay = self.failover_multiple(FALLBACK_PROBE_DELAY_FACTOR);
+        let generation = self.probes.generation;
+        self.schedule(delay, Task::Probe { generation });
     }
 
+    /// Sends a probe to a random connected node, and schedules the next probe. Does nothing if the
+    /// probes of this `generation` have been canceled.
     pub(super) fn send_probe(&mut self, generation: u64, cx: &FaultContext<'_>) {
         if generation != self.probes.generation {
             return;
@@ -79,28 +88,45 @@ impl Attack {
             .connected_nodes(cx)
             .choose(&mut self.rng)
             .expect("only a minority is isolated");
-        let acknowledged_key = self.probes.last_acknowledged_key;
-        if let Some(key) = acknowledged_key {
-            self.schedule_request(
-                Duration::ZERO,
-                Move::ReadAcknowledgedKey,
-                node,
-                Access::Read(key),
-            );
-            let other_read = Access::Read(self.round.read_key);
-            self.schedule_request(Duration::ZERO, Move::ReadOtherKey, node, other_read);
-        }
-        // Do not overwrite `acknowledged_key`, because reading that key should reveal whether its write was lost.
-        let key = acknowledged_key.map_or(0, |key| (key + 1) % SHARED_KEY_COUNT);
-        self.schedule_request(Duration::ZERO, Move::Round, node, Access::Write(key));
-        // Many pending operations would make the history slow to check.
-        let backoff = self.held_since.map(|since| (self.now - since) / 2);
-        let delay = self
-            .random_failover_multiple(0.15, 0.45)
-            .max(backoff.unwrap_or_default());
-        self.schedule(delay, Task::Probe(generation));
+        self.send_probe_reads(node);
+        self.send_probe_write(node);
+        let interval = self.sample_probe_interval();
+        self.schedule(interval, Task::Probe { generation });
     }
 
+    /// Reads the key of the last acknowledged write, and the round's own `read_key`. Does nothing
+    /// until a write has been acknowledged.
+    fn send_probe_reads(&mut self, node: usize) {
+        let Some(key) = self.probes.last_acknowledged_key else {
+            return;
+        };
+        let read = Access::Read(key);
+        self.schedule_request(Duration::ZERO, Move::ReadAcknowledgedKey, node, read);
+        let other_read = Access::Read(self.round.read_key);
+        self.schedule_request(Duration::ZERO, Move::ReadOtherKey, node, other_read);
+    }
+
+    fn send_probe_write(&mut self, node: usize) {
+        // Do not overwrite the acknowledged key, because reading that key should reveal whether its
+        // write was lost.
+        let key = match self.probes.last_acknowledged_key {
+            Some(acknowledged_key) => (acknowledged_key + 1) % SHARED_KEY_COUNT,
+            None => 0,
+        };
+        self.schedule_request(Duration::ZERO, Move::Round, node, Access::Write(key));
+    }
+
+    /// Samples the time until the next probe. While the adversary holds a partition, the probes
+    /// back off, because many pending operations would make the history slow to check.
+    fn sample_probe_interval(&mut self) -> Duration {
+        let interval = self.random_failover_multiple(PROBE_INTERVAL_FACTORS);
+        match self.held_since {
+            Some(held_since) => interval.max((self.now - held_since) / 2),
+            None => interval,
+        }
+    }
+
+    /// Sends the round's burst to the victim, if there is a victim.
     pub(super) fn send_burst(&mut self, cx: &FaultContext<'_>) {
         let Burst {
             is_write_burst,
@@ -110,22 +136,21 @@ impl Attack {
         let Some(&victim) = self.isolated_nodes.first() else {
             return;
         };
-        let access = if is_write_burst {
-            Access::Write(key)
+        let (access, noun) = if is_write_burst {
+            (Access::Write(key), "write")
         } else {
-            Access::Read(key)
+            (Access::Read(key), "read")
         };
         let mut sent_count = 0;
         for position in 0..count {
             let delay = BURST_GAP * sent_count;
-            sent_count +=
-                u32::from(self.schedule_request(delay, Move::Burst(position), victim, access));
+            let is_sent = self.schedule_request(delay, Move::Burst(position), victim, access);
+            if is_sent {
+                sent_count += 1;
+            }
         }
         if sent_count > 0 {
-            let requests = counted(
-                sent_count as usize,
-                if is_write_burst { "write" } else { "read" },
-            );
+            let requests = counted(sent_count as usize, noun);
             let text = format!("Sent {requests} to the isolated {}.", cx.nodes[victim]);
             self.record_description("burst", text);
         }
@@ -133,9 +158,9 @@ impl Attack {
 
     /// Handles the acknowledgement of a write.
     pub(super) fn on_acknowledgement(&mut self, request: Request, cx: &FaultContext<'_>) {
-        let key = request.key;
-        let is_first_acknowledgement = self.probes.last_acknowledged_key.replace(key).is_none();
-        if self.round.number == 0 {
+        let is_first_acknowledgement = self.probes.last_acknowledged_key.is_none();
+        self.probes.last_acknowledged_key = Some(request.key);
+        if self.round.is_setup() {
             if is_first_acknowledgement {
                 self.end_setup_round(request.node);
             }
@@ -149,29 +174,41 @@ impl Attack {
         if self.isolated_nodes.contains(&request.node) {
             return;
         }
-        let isolated_nodes = self.isolated_nodes.clone();
         let mut text = format!("{} acknowledged a write.", cx.nodes[request.node]);
-        if !isolated_nodes.is_empty() && self.try_move(Move::ReadBack) {
-            for &node in &isolated_nodes {
-                self.schedule_request(Duration::ZERO, Move::ReadBack, node, Access::Read(key));
-            }
-            text += &format!(
-                " Read it back on the isolated {}.",
-                format_node_names(&isolated_nodes, cx)
-            );
+        if !self.isolated_nodes.is_empty() && self.try_move(Move::ReadBack) {
+            self.read_back_on_isolated_nodes(request.key);
+            let names = format_node_names(&self.isolated_nodes, cx);
+            text += &format!(" Read it back on the isolated {names}.");
         }
         self.record_description("acknowledgement", text);
         self.held_since = None;
         self.end_trickle_if(TrickleEnding::OldAfterRead);
-        if self.round.end_condition == EndCondition::Acknowledgement && self.awaits_end_condition {
-            // If the very first probe was acknowledged, the adversary saw no outage that it could measure.
-            if self.probes.count > 1 {
-                self.measure_failover();
+        self.end_round_on_acknowledgement();
+    }
+
+    fn read_back_on_isolated_nodes(&mut self, key: u64) {
+        for node in self.isolated_nodes.clone() {
+            self.schedule_request(Duration::ZERO, Move::ReadBack, node, Access::Read(key));
+        }
+    }
+
+    /// Schedules the end of the round, if an acknowledgement from a connected node ends it.
+    fn end_round_on_acknowledgement(&mut self) {
+        match self.round.end_condition {
+            EndCondition::Acknowledgement if self.awaits_end_condition => {
+                // If the very first probe was acknowledged, there was no outage to measure.
+                if self.probes.count > 1 {
+                    self.measure_failover();
+                }
+                self.schedule_round_end();
             }
-            self.schedule_round_end();
-        } else if self.round.end_condition == EndCondition::Takeover && !self.awaits_end_condition {
-            // A new leader has already taken over, so the round is due to end after a delay. Cut that delay short.
-            self.schedule(Duration::ZERO, Task::EndRound(self.round.number));
+            EndCondition::Takeover if !self.awaits_end_condition => {
+                // A new leader has already taken over, so the round is due to end after a delay.
+                // Cut that delay short.
+                let round = self.round.number;
+                self.schedule(Duration::ZERO, Task::EndRound { round });
+            }
+            _ => {}
         }
     }
 
@@ -190,7 +227,7 @@ impl Attack {
         // Keep learning for at least as long as the setup round has taken so far. That was long enough for an election,
         // so it is also long enough to observe a heartbeat.
         let delay = (self.now - self.round_start).max(DEFAULT_FAILOVER_TIME / 2);
-        self.schedule(delay, Task::EndRound(0));
+        self.schedule(delay, Task::EndRound { round: 0 });
     }
 
     /// Schedules a request as part of a move, and returns true. If minimization has removed that move, does nothing and
@@ -202,19 +239,22 @@ impl Attack {
         node: usize,
         access: Access,
     ) -> bool {
-        let is_move_kept = self.try_move(kind);
-        if is_move_kept {
-            let (Access::Read(key) | Access::Write(key)) = access;
-            let request = Request {
-                node,
-                key,
-                is_write: matches!(access, Access::Write(_)),
-                value: None,
-                is_node_isolated: self.isolated_nodes.contains(&node),
-                cause: self.move_id(kind),
-            };
-            self.schedule(delay, Task::Send(request));
+        if !self.try_move(kind) {
+            return false;
         }
-        is_move_kept
+        let (key, is_write) = match access {
+            Access::Read(key) => (key, false),
+            Access::Write(key) => (key, true),
+        };
+        let request = Request {
+            node,
+            key,
+            is_write,
+            value: None,
+            is_node_isolated: self.isolated_nodes.contains(&node),
+            cause: self.move_id(kind),
+        };
+        self.schedule(delay, Task::Send(request));
+        true
     }
 }

@@ -46,10 +46,11 @@ impl Attack {
             None => FreezeState::Inactive,
             Some(Freeze::AtCandidacy) => FreezeState::WaitingForCandidacy,
             Some(Freeze::Timed { after, length }) => {
-                self.schedule(
-                    self.failover_multiple(after),
-                    Task::StartFreeze(self.round.number, length),
-                );
+                let task = Task::StartFreeze {
+                    round: self.round.number,
+                    length_factor: length,
+                };
+                self.schedule(self.failover_multiple(after), task);
                 FreezeState::Scheduled
             }
         };
@@ -59,13 +60,17 @@ impl Attack {
     /// first election and ends at the next election. Elections do not affect a `Freeze::Timed`.
     pub(super) fn update_freeze_on_election(&mut self) {
         let round = self.round.number;
-        match (self.freeze, self.round.freeze) {
-            (FreezeState::WaitingForCandidacy, _) => {
+        match self.freeze {
+            FreezeState::WaitingForCandidacy => {
                 self.freeze = FreezeState::Scheduled;
-                self.schedule(Duration::ZERO, Task::StartFreeze(round, MAX_FREEZE_FACTOR));
+                let task = Task::StartFreeze {
+                    round,
+                    length_factor: MAX_FREEZE_FACTOR,
+                };
+                self.schedule(Duration::ZERO, task);
             }
-            (FreezeState::Active(_), Some(Freeze::AtCandidacy)) => {
-                self.schedule(Duration::ZERO, Task::EndFreeze(round));
+            FreezeState::Active(_) if self.round.freeze == Some(Freeze::AtCandidacy) => {
+                self.schedule(Duration::ZERO, Task::EndFreeze { round });
             }
             _ => {}
         }
@@ -91,9 +96,10 @@ impl Attack {
         );
         self.set_partition(&blocked, cx);
         self.freeze = FreezeState::Active(self.now);
+        let round = self.round.number;
         self.schedule(
             self.failover_multiple(length_factor),
-            Task::EndFreeze(self.round.number),
+            Task::EndFreeze { round },
         );
     }
 
@@ -105,7 +111,8 @@ impl Attack {
         };
         self.freeze = FreezeState::Inactive;
         let mut faults = cx.faults.borrow_mut();
-        let [freeze_start, now] = [freeze_start, self.now].map(|at| faults.network_time(at));
+        let freeze_start = faults.network_time(freeze_start);
+        let now = faults.network_time(self.now);
         let is_cut = |src: EndpointId, dest: EndpointId| {
             let senders = self.blocked_links.get(&dest.index());
             senders.is_some_and(|senders| senders.contains(&src.index()))

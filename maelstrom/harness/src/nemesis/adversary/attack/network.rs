@@ -71,23 +71,15 @@ impl Attack {
             .take((minority_fraction * max_minority_size as f64) as usize)
             .collect();
 
-        let mut text = format!("Isolated {}", cx.nodes[victim]);
-        if last_broadcaster.is_some() {
-            text += ", which was in charge";
-        }
-        if !other_isolated_nodes.is_empty() {
-            text += &format!(
-                ", together with {}",
-                format_node_names(&other_isolated_nodes, cx)
-            );
-        }
-        if !previously_isolated.is_empty() {
-            text += &format!(
-                ", and reconnected {}",
-                format_node_names(&previously_isolated, cx)
-            );
-        }
-        self.record_description("isolate", text + ".");
+        let is_in_charge = last_broadcaster.is_some();
+        let text = describe_isolation(
+            victim,
+            is_in_charge,
+            &other_isolated_nodes,
+            &previously_isolated,
+            cx,
+        );
+        self.record_description("isolate", text);
         self.isolated_nodes = [victim].into_iter().chain(other_isolated_nodes).collect();
     }
 
@@ -157,7 +149,7 @@ impl Attack {
             self.record_description("loss", text);
             let record = self.loss.insert(Loss::of(LOSS_PROBABILITY)).start(cx);
             self.records.push(record);
-        } else if let Some(mut loss) = self.loss.take_if(|_| !is_enabled) {
+        } else if !is_enabled && let Some(mut loss) = self.loss.take() {
             self.record_description("loss", "Stopped dropping messages at random.".to_owned());
             self.records.push(loss.stop(cx));
         }
@@ -209,14 +201,14 @@ impl Attack {
         };
         let mut ages = Vec::new();
         faults.dropped().deliver_late(|dropped| {
-            let should_deliver = dropped.at >= cutoff_time
-                && is_eligible(dropped)
-                && self.rng.random_bool(LATE_DELIVERY_PROBABILITY);
-            should_deliver.then(|| {
-                ages.push(now.saturating_sub(dropped.at));
-                now + self.random_failover_multiple(0.0, MAX_LATE_DELAY_FACTOR)
-            })
+            let is_candidate = dropped.at >= cutoff_time && is_eligible(dropped);
+            if !is_candidate || !self.rng.random_bool(LATE_DELIVERY_PROBABILITY) {
+                return None;
+            }
+            ages.push(now.saturating_sub(dropped.at));
+            Some(now + self.random_failover_multiple(0.0..MAX_LATE_DELAY_FACTOR))
         });
+        // `deliver_late` visits the oldest message first.
         if let Some(max_age) = ages.first() {
             let text = format!(
                 "Delivered {}{description}, up to {:.1} s late.",
@@ -226,6 +218,27 @@ impl Attack {
             self.record_description("late-messages", text);
         }
     }
+}
+
+/// Returns the sentence that the history shows for the isolation of `victim` and `others`.
+fn describe_isolation(
+    victim: usize,
+    is_in_charge: bool,
+    others: &[usize],
+    reconnected: &[usize],
+    cx: &FaultContext<'_>,
+) -> String {
+    let mut text = format!("Isolated {}", cx.nodes[victim]);
+    if is_in_charge {
+        text += ", which was in charge";
+    }
+    if !others.is_empty() {
+        text += &format!(", together with {}", format_node_names(others, cx));
+    }
+    if !reconnected.is_empty() {
+        text += &format!(", and reconnected {}", format_node_names(reconnected, cx));
+    }
+    text + "."
 }
 
 fn has_blocked_links(blocked: &Blocked) -> bool {

@@ -8,6 +8,7 @@
 //! of a read that they had just forwarded. Once the leader is isolated, each old reply makes it believe that it still
 //! has a quorum. The [ending](TrickleEnding) then exploits that belief.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -30,6 +31,9 @@ const READ_TIMEOUT_FACTOR: f64 = 0.2;
 /// Messages count as old if they were held within this multiple of the failover time after the leader was deafened. A
 /// later one may tell the leader about an election.
 const OLD_FACTOR: f64 = 0.45;
+
+/// The time from a takeover to the `WriteAfterNewest` ending, in multiples of the failover time.
+const WRITE_DELAY_FACTORS: Range<f64> = 0.01..0.15;
 
 /// The time between two steps of an ending. It lets the node handle each message separately.
 const GAP: Duration = Duration::from_millis(2);
@@ -56,8 +60,22 @@ pub(super) struct TrickleState {
     /// The number of messages that may still follow the read before the leader is deafened.
     messages_left: Option<u64>,
     /// The period in which the old messages were held, once it has begun.
-    old: Option<(Duration, Duration)>,
+    old_period: Option<Period>,
     has_ended: bool,
+}
+
+/// The time from `start` up to, but not including, `end`.
+#[derive(Clone, Copy, Debug)]
+struct Period {
+    start: Duration,
+    end: Duration,
+}
+
+/// Selects old messages by their direction, as seen from the victim.
+#[derive(Clone, Copy, PartialEq)]
+enum Direction {
+    Incoming,
+    Both,
 }
 
 impl Attack {
@@ -65,7 +83,7 @@ impl Attack {
         self.trickle = Some(TrickleState {
             plan,
             messages_left: None,
-            old: None,
+            old_period: None,
             has_ended: false,
         });
         self.awaits_end_condition = false;
@@ -81,8 +99,8 @@ impl Attack {
         let Some(state) = &mut self.trickle else {
             return;
         };
-        if is_candidacy && let Some((_, end)) = state.old.as_mut() {
-            *end = self.now.min(*end);
+        if is_candidacy && let Some(period) = &mut state.old_period {
+            period.end = self.now.min(period.end);
         }
         state.messages_left = state.messages_left.and_then(|left| left.checked_sub(1));
         if state.messages_left == Some(0) {
@@ -90,18 +108,20 @@ impl Attack {
         }
     }
 
-    /// Starts the round's ending if it is `ending`, whose moment has come.
+    /// Called when the event that triggers `ending` has happened. Starts that ending if the round's
+    /// plan calls for it.
     pub(super) fn end_trickle_if(&mut self, ending: TrickleEnding) {
-        let is_due = |state: &&mut TrickleState| {
-            state.plan.ending == ending && state.old.is_some() && !state.has_ended
-        };
-        let Some(state) = self.trickle.as_mut().filter(is_due) else {
+        let Some(state) = &mut self.trickle else {
             return;
         };
+        let is_due = state.plan.ending == ending && state.old_period.is_some() && !state.has_ended;
+        if !is_due {
+            return;
+        }
         state.has_ended = true;
         match ending {
             TrickleEnding::WriteAfterNewest => {
-                let delay = self.random_failover_multiple(0.01, 0.15);
+                let delay = self.random_failover_multiple(WRITE_DELAY_FACTORS);
                 self.schedule_step(delay, Step::DeliverNewestAndWrite);
             }
             TrickleEnding::OldAfterRead => self.schedule_step(GAP, Step::DeliverTheRest),
@@ -114,7 +134,7 @@ impl Attack {
         };
         match step {
             Step::Read => self.read_at_follower(state.plan, cx),
-            Step::Deafen if state.old.is_none() => self.deafen(state, cx),
+            Step::Deafen if state.old_period.is_none() => self.deafen(state, cx),
             Step::Deafen => {}
             Step::Isolate => self.apply_cut(cx),
             Step::DeliverOldest(count) => {
@@ -130,7 +150,8 @@ impl Attack {
     }
 
     fn schedule_step(&mut self, delay: Duration, step: Step) {
-        self.schedule(delay, Task::Trickle(self.round.number, step));
+        let round = self.round.number;
+        self.schedule(delay, Task::Trickle { round, step });
     }
 
     fn read_at_follower(&mut self, plan: Trickle, cx: &FaultContext<'_>) {
@@ -150,10 +171,14 @@ impl Attack {
         self.schedule_step(self.failover_multiple(READ_TIMEOUT_FACTOR), Step::Deafen);
     }
 
+    /// Keeps the isolated nodes from hearing the others, which still hear them.
     fn deafen(&mut self, state: TrickleState, cx: &mut FaultContext<'_>) {
-        let old = (self.now, self.now + self.failover_multiple(OLD_FACTOR));
+        let old_period = Period {
+            start: self.now,
+            end: self.now + self.failover_multiple(OLD_FACTOR),
+        };
         self.trickle = Some(TrickleState {
-            old: Some(old),
+            old_period: Some(old_period),
             ..state
         });
         let others = self.connected_nodes(cx);
@@ -183,17 +208,20 @@ impl Attack {
         wanted.map(|held| held.message.id).collect()
     }
 
-    /// Returns the IDs of the old messages to the victim, or from it too if `includes_own` is set.
-    fn old_messages(&self, cx: &FaultContext<'_>, includes_own: bool) -> Vec<u64> {
-        let (Some((from, to)), Some(victim)) =
-            (self.trickle.and_then(|state| state.old), self.victim())
-        else {
+    /// Returns the IDs of the victim's old messages, oldest first.
+    fn old_messages(&self, cx: &FaultContext<'_>, direction: Direction) -> Vec<u64> {
+        let Some(period) = self.trickle.and_then(|state| state.old_period) else {
             return Vec::new();
         };
-        let [from, to] = [from, to].map(|at| cx.faults.borrow().network_time(at));
+        let Some(victim) = self.victim() else {
+            return Vec::new();
+        };
+        let start = cx.faults.borrow().network_time(period.start);
+        let end = cx.faults.borrow().network_time(period.end);
         self.held(cx, |DroppedMessage { at, message }| {
-            (from..to).contains(at)
-                && (message.dest == victim || includes_own && message.src == victim)
+            let is_incoming = message.dest == victim;
+            let is_wanted_outgoing = direction == Direction::Both && message.src == victim;
+            (start..end).contains(at) && (is_incoming || is_wanted_outgoing)
         })
     }
 
@@ -215,7 +243,7 @@ impl Attack {
     }
 
     fn deliver_oldest(&mut self, cx: &FaultContext<'_>) {
-        if let Some(id) = self.old_messages(cx, false).first() {
+        if let Some(id) = self.old_messages(cx, Direction::Incoming).first() {
             self.deliver(&[*id], cx);
             let text = format!(
                 "Delivered one old message to the isolated {}.",
@@ -229,20 +257,23 @@ impl Attack {
         let (Some(leader), Some(victim)) = (self.new_leader, self.victim()) else {
             return;
         };
-        let link = [EndpointId::of_node(leader), victim];
-        let held = self.held(cx, |held| [held.message.src, held.message.dest] == link);
+        let leader_id = EndpointId::of_node(leader);
+        let held = self.held(cx, |held| {
+            held.message.src == leader_id && held.message.dest == victim
+        });
         self.deliver(&Vec::from_iter(held.last().copied()), cx);
         let write = Access::Write(self.round.burst.key);
         self.schedule_request(GAP, Move::Burst(0), victim.index(), write);
-        let [leader, victim] = link.map(|node| &cx.nodes[node.index()]);
         let text = format!(
-            "Delivered the newest message from {leader} to the isolated {victim}, and then a write."
+            "Delivered the newest message from {} to the isolated {}, and then a write.",
+            cx.nodes[leader],
+            cx.nodes[victim.index()]
         );
         self.record_description("late-messages", text);
     }
 
     fn deliver_the_rest(&mut self, cx: &FaultContext<'_>) {
-        let mut ids = self.old_messages(cx, true);
+        let mut ids = self.old_messages(cx, Direction::Both);
         ids.shuffle(&mut self.rng);
         ids.truncate(LAST_MESSAGES_MAX);
         self.deliver(&ids, cx);

@@ -1,4 +1,5 @@
-//! Sends the requests of each stage.
+//! Sends the client requests of each stage of a [`CrashAttack`]. A *probe* is one batch of
+//! requests. Probes repeat until their stage ends.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -9,17 +10,20 @@ use rand::seq::IndexedRandom;
 use super::{CrashAttack, Stage, Task};
 use crate::nemesis::adversary::{Move, MoveId, Request};
 
-/// The values start here, above most counters, ports and timers in milliseconds. From a million on, some languages would
-/// print them with an exponent.
+/// The offset of the values that the attack writes. It lies above most counters, ports and timers
+/// in milliseconds. From a million on, some languages would print the values with an exponent.
 const FIRST_VALUE: u64 = 700_000;
 
-/// Consecutive values could travel as a range, which shows only its ends. The step has no factor in common with the small
-/// numbers by which workloads divide a value to derive an operation.
+/// The difference between two successive values. With a step of 1, nodes could send the values as a
+/// range, which shows only its ends. The step has no factor in common with the small numbers by
+/// which workloads divide a value to derive an operation.
 const VALUE_STEP: u64 = 13;
 
-/// The time between two probes starts here, and grows to a share of the stage's age. A cluster that does not answer would
-/// otherwise collect so many open writes that the history would be slow to check.
+/// The minimum time between two probes.
 const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(150);
+
+/// The time between two probes grows to the stage's age divided by this number. A cluster that does
+/// not answer would otherwise collect so many open writes that the history would be slow to check.
 const PROBES_PER_STAGE_AGE: u32 = 4;
 
 /// A read follows a write within this time, which is a few network delays.
@@ -51,6 +55,7 @@ impl Clients {
 }
 
 impl CrashAttack {
+    /// Sends the next requests of the current stage, and schedules the next probe.
     pub(super) fn probe(&mut self) {
         match self.stage {
             Stage::Scouting => {
@@ -86,6 +91,7 @@ impl CrashAttack {
         }
     }
 
+    /// Reads the key at which the last crash was aimed, and makes a new write.
     fn probe_aftermath(&mut self) {
         let (Some(target_key), Some(node)) = (self.clients.target_key, self.choose_running_node())
         else {
@@ -118,11 +124,14 @@ impl CrashAttack {
         }
     }
 
-    /// Chooses one of the targets, or half of the time the next of all nodes.
+    /// Chooses one of the targets, or half of the time the next node in the rotation.
     fn choose_node(&mut self) -> usize {
-        match self.targets.choose(&mut self.rng) {
-            Some(&target) if self.rng.random() => target,
-            _ => self.next_in_rotation(),
+        if let Some(&target) = self.targets.choose(&mut self.rng)
+            && self.rng.random()
+        {
+            target
+        } else {
+            self.next_in_rotation()
         }
     }
 
@@ -134,8 +143,10 @@ impl CrashAttack {
         running_nodes.choose(&mut self.rng).copied()
     }
 
+    /// Returns the next node in round-robin order. Each stage starts at a random node.
     fn next_in_rotation(&mut self) -> usize {
-        self.clients.rotation = if self.now == self.stage_start {
+        let is_start_of_stage = self.now == self.stage_start;
+        self.clients.rotation = if is_start_of_stage {
             self.rng.random_range(0..self.node_count)
         } else {
             (self.clients.rotation + 1) % self.node_count
@@ -144,8 +155,9 @@ impl CrashAttack {
     }
 
     fn read(&mut self, node: usize, key: u64) {
-        let read = self.request(Move::ReadBack, node, key);
-        self.clients.requests.extend(read);
+        if let Some(read) = self.request(Move::ReadBack, node, key) {
+            self.clients.requests.push(read);
+        }
     }
 
     fn write(&mut self, kind: Move, node: usize, key: u64) {
@@ -161,7 +173,10 @@ impl CrashAttack {
 
     /// Returns a read that belongs to a move, or `None` if shrinking has removed that move.
     fn request(&mut self, kind: Move, node: usize, key: u64) -> Option<Request> {
-        self.try_move(kind).then(|| Request {
+        if !self.try_move(kind) {
+            return None;
+        }
+        Some(Request {
             node,
             key,
             is_write: false,

@@ -15,7 +15,8 @@ use crate::nemesis::{
 };
 
 impl CrashAttack {
-    /// Makes nodes the targets that can all crash. `reach` is that of the scouting write.
+    /// Sets `targets` to the suspects, a group of nodes that the budget allows to crash together.
+    /// `reach` holds the nodes that the scouting write has reached.
     pub(super) fn choose_suspects(&mut self, reach: &Reach) {
         let preferred_nodes = match self.plan.suspects {
             Suspects::FirstHolders => reach.nodes.clone(),
@@ -85,20 +86,7 @@ impl CrashAttack {
         self.clients.target_key = Some(write.key);
         self.budget.spend(&victims);
 
-        let event = match exposure.read {
-            Some(_) => "a read returned a write",
-            None => "a write was acknowledged",
-        };
-        let verb = if aim.is_traced {
-            "had reached"
-        } else {
-            "could have reached"
-        };
-        let text = format!(
-            "Crashed {} as soon as {event}. The write {verb} {}.",
-            format_node_names(&victims, cx),
-            format_node_names(&reach.nodes, cx)
-        );
+        let text = describe_crash(aim, &victims, &reach.nodes, cx);
         self.records.push(description("aimed-crash", text));
         self.records.push(FaultRecord {
             request: aim.to_edn(),
@@ -173,6 +161,24 @@ impl CrashAttack {
             .filter(|node| !nodes.contains(node))
             .collect()
     }
+}
+
+/// Returns the sentence that the history shows for a crash. The write had reached the `holders`.
+fn describe_crash(aim: Aim, victims: &[usize], holders: &[usize], cx: &FaultContext<'_>) -> String {
+    let event = match aim.read {
+        Some(_) => "a read returned a write",
+        None => "a write was acknowledged",
+    };
+    let verb = if aim.is_traced {
+        "had reached"
+    } else {
+        "could have reached"
+    };
+    format!(
+        "Crashed {} as soon as {event}. The write {verb} {}.",
+        format_node_names(victims, cx),
+        format_node_names(holders, cx)
+    )
 }
 
 /// The messages of the isolated nodes that a partition drops.

@@ -47,8 +47,9 @@ impl Reach {
             && !self.nodes.contains(&node)
         {
             self.nodes.push(node);
-            self.sources
-                .extend(delivery.from.map(|source| (node, source)));
+            if let Some(source) = delivery.from {
+                self.sources.insert(node, source);
+            }
         }
     }
 
@@ -100,24 +101,38 @@ impl Lineage {
         if self.writes.is_empty() {
             return;
         }
+        self.follow_by_value(delivery);
+        self.follow_by_contact(delivery);
+    }
+
+    /// Makes the receiver a holder of each write whose value appears in the message.
+    fn follow_by_value(&mut self, delivery: Delivery<'_>) {
         for value in numbers_in(delivery.body) {
             if let Some(write) = self.writes.get_mut(&value) {
                 write.by_value.add(delivery);
                 self.has_seen_value = true;
             }
         }
+    }
+
+    /// Makes the receiver a holder of each write that the sender held when it sent the message.
+    fn follow_by_contact(&mut self, delivery: Delivery<'_>) {
         // A service answers everyone, so contact through it would make every node a holder.
         let Some(sender) = delivery.from else {
             return;
         };
         for write in self.writes.values_mut() {
             let first_id = write.first_message_ids.get(&sender);
-            if first_id.is_some_and(|first_id| *first_id <= delivery.id) {
-                write.by_contact.add(delivery);
-                if let Some(receiver) = delivery.to {
-                    let first_id = write.first_message_ids.entry(receiver);
-                    first_id.or_insert(self.next_message_id);
-                }
+            let may_carry_write = first_id.is_some_and(|first_id| *first_id <= delivery.id);
+            if !may_carry_write {
+                continue;
+            }
+            write.by_contact.add(delivery);
+            if let Some(receiver) = delivery.to {
+                write
+                    .first_message_ids
+                    .entry(receiver)
+                    .or_insert(self.next_message_id);
             }
         }
     }

@@ -180,6 +180,7 @@ impl CrashAttack {
         };
         let reach = self.lineage.reach(write).clone();
         let mut holders = reach.nodes_from_hub();
+        // Move the targets to the front, because the budget prefers earlier candidates.
         holders.sort_by_key(|node| !self.targets.contains(node));
         let victims = self.budget.select(&holders);
         let can_crash_all = victims.len() == holders.len();
