@@ -22,53 +22,70 @@ pub fn first_differing_message(original: &[u8], replay: &[u8]) -> Result<Option<
     if original == replay {
         return Ok(None);
     }
-    let mut tables = [MessageTable::read(original)?, MessageTable::read(replay)?];
-    // Shift the replay's times so that both logs start at the same time. Times are normally measured from the end of
-    // the cluster's setup. If a run aborted during setup, its times are measured from a different point.
-    if let [Some(start), Some(replay_start)] = tables
-        .each_ref()
-        .map(|table| Some(table.rows.first()?.sent_us))
-    {
-        for row in &mut tables[1].rows {
-            row.sent_us += start - replay_start;
+    let original_table = MessageTable::read(original)?;
+    let mut replay_table = MessageTable::read(replay)?;
+    align_start(&mut replay_table, &original_table);
+    let count = original_table.rows.len().max(replay_table.rows.len());
+    for index in 0..count {
+        let original_message = SentMessage::from_row(&original_table, index);
+        let replay_message = SentMessage::from_row(&replay_table, index);
+        if original_message != replay_message {
+            return Ok(Some(describe_difference(
+                index,
+                original_message,
+                replay_message,
+            )));
         }
     }
-    let count = tables[0].rows.len().max(tables[1].rows.len());
-    let first_difference = (0..count)
-        .map(|index| {
-            (
-                index,
-                tables
-                    .each_ref()
-                    .map(|table| SentMessage::from_row(table, index)),
-            )
-        })
-        .find(|(_, [original, replay])| original != replay);
-    let Some((index, [original, replay])) = first_difference else {
-        // The logs differ but the parsed tables match. A table keeps only the start of a very long body, so the
-        // difference must be in the rest of such a body.
-        return Ok(Some("a very long message differs near its end".to_owned()));
+    // The logs differ but the parsed tables match. A table keeps only the start of a very long
+    // body, so the difference must be in the rest of such a body.
+    Ok(Some("a very long message differs near its end".to_owned()))
+}
+
+/// Shifts the replay's times so that both logs start at the same time. Times are normally measured
+/// from the end of the cluster's setup. If a run aborted during setup, its times are measured from
+/// a different point.
+fn align_start(replay: &mut MessageTable, original: &MessageTable) {
+    let (Some(original_first), Some(replay_first)) = (original.rows.first(), replay.rows.first())
+    else {
+        return;
     };
+    let shift_us = original_first.sent_us - replay_first.sent_us;
+    for row in &mut replay.rows {
+        row.sent_us += shift_us;
+    }
+}
+
+/// Describes the messages at `index` in both logs. A message is `None` if its log has ended.
+fn describe_difference(
+    index: usize,
+    original: Option<SentMessage<'_>>,
+    replay: Option<SentMessage<'_>>,
+) -> String {
     let skipped_bytes = match (&original, &replay) {
-        (Some(original), Some(replay)) if original.body != replay.body => {
-            let pairs = original.body.bytes().zip(replay.body.bytes());
-            let common_prefix_len = pairs.take_while(|(a, b)| a == b).count();
-            floor_char_boundary(
-                original.body,
-                common_prefix_len.saturating_sub(CONTEXT_BYTES),
-            )
-        }
+        (Some(original), Some(replay)) => excerpt_start(original.body, replay.body),
         _ => 0,
     };
-    let [original, replay] = [original, replay].map(|message| {
-        message.map_or("no further message".to_owned(), |message| {
-            message.format_line(skipped_bytes)
-        })
-    });
-    Ok(Some(format!(
-        "message {} is the first that differs:\n  first run: {original}\n  replay:    {replay}",
-        index + 1
-    )))
+    let format_message = |message: Option<SentMessage<'_>>| match message {
+        Some(message) => message.format_line(skipped_bytes),
+        None => "no further message".to_owned(),
+    };
+    format!(
+        "message {} is the first that differs:\n  first run: {}\n  replay:    {}",
+        index + 1,
+        format_message(original),
+        format_message(replay)
+    )
+}
+
+/// Returns the byte offset at which the excerpts of two bodies start.
+fn excerpt_start(original: &str, replay: &str) -> usize {
+    if original == replay {
+        return 0;
+    }
+    let pairs = original.bytes().zip(replay.bytes());
+    let common_prefix_len = pairs.take_while(|(a, b)| a == b).count();
+    floor_char_boundary(original, common_prefix_len.saturating_sub(CONTEXT_BYTES))
 }
 
 /// The parts of a message that the sender controls. The delivery outcome is omitted, because the seed determines it.

@@ -89,18 +89,8 @@ impl Witnesses {
                 writes.push((position, invocation));
             }
         }
-        if let Some((&from, &to)) = times.first().zip(times.last()) {
-            let faults = fault_intervals(history);
-            // A fault that affects several nodes has one interval per node, but starts with a single history entry. To
-            // find a fault's position, count the earlier start entries instead of the earlier intervals.
-            let start_indices: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
-            let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
-            witnesses.faults = active_faults
-                .map(|fault| {
-                    let position = start_indices.range(..fault.index).count();
-                    (position, fault.from..=fault.to)
-                })
-                .collect();
+        if let (Some(&from), Some(&to)) = (times.first(), times.last()) {
+            witnesses.faults = faults_between(history, from, to);
         }
         witnesses
     }
@@ -111,29 +101,8 @@ impl Witnesses {
     /// `main_phase_ops` is the number of operations in the main phase. Excerpts omit all later operations, because
     /// every trial runs the final phase anyway.
     pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
-        // Skip a set if any of its operations could not be pinned.
-        let mut operation_sets: Vec<Vec<PinnedOperation>> = self
-            .operation_sets
-            .iter()
-            .filter_map(|operation_set| {
-                operation_set
-                    .range(..main_phase_ops)
-                    .map(|(_, operation)| operation.clone())
-                    .collect()
-            })
-            .collect();
-        // An excerpt must remove at least half of the main phase's operations.
-        operation_sets
-            .retain(|operations| !operations.is_empty() && 2 * operations.len() <= main_phase_ops);
-        operation_sets.dedup();
-        let last_fault = self.faults.last_key_value();
-        // Try the last fault alone, and then all faults that were active around the witnesses.
-        let mut fault_sets: Vec<BTreeSet<usize>> = vec![
-            last_fault.iter().map(|(position, _)| **position).collect(),
-            self.faults.keys().copied().collect(),
-        ];
-        fault_sets.dedup();
-
+        let operation_sets = self.usable_operation_sets(main_phase_ops);
+        let fault_sets = self.fault_sets();
         let first_attempts = operation_sets.iter().flat_map(|operations| {
             fault_sets.iter().map(|faults| Excerpt {
                 operations: operations.clone(),
@@ -141,25 +110,76 @@ impl Witnesses {
                 is_retry: false,
             })
         });
-        let shift_away_from_fault = |operation: &PinnedOperation| match last_fault {
-            Some((_, interval)) => operation.shifted_away_from(interval, FAULT_MARGIN),
-            None => operation.clone(),
-        };
         let retries = first_attempts
             .clone()
             .cycle()
             .take(RETRIES)
-            .map(|excerpt| Excerpt {
-                operations: excerpt
-                    .operations
-                    .iter()
-                    .map(shift_away_from_fault)
-                    .collect(),
-                is_retry: true,
-                ..excerpt
-            });
+            .map(|excerpt| self.make_retry(excerpt));
         first_attempts.chain(retries).collect()
     }
+
+    /// Returns the distinct sets of main-phase operations that an excerpt can keep.
+    fn usable_operation_sets(&self, main_phase_ops: usize) -> Vec<Vec<PinnedOperation>> {
+        let mut usable_sets = Vec::new();
+        for operation_set in &self.operation_sets {
+            let pinned: Option<Vec<PinnedOperation>> = operation_set
+                .range(..main_phase_ops)
+                .map(|(_, operation)| operation.clone())
+                .collect();
+            // Skip a set if any of its operations could not be pinned.
+            let Some(operations) = pinned else {
+                continue;
+            };
+            // An excerpt must remove at least half of the main phase's operations.
+            if !operations.is_empty() && 2 * operations.len() <= main_phase_ops {
+                usable_sets.push(operations);
+            }
+        }
+        usable_sets.dedup();
+        usable_sets
+    }
+
+    /// Returns the distinct sets of faults to try: the last fault alone, and then all faults that
+    /// were active around the witnesses.
+    fn fault_sets(&self) -> Vec<BTreeSet<usize>> {
+        let last_fault = self.faults.keys().rev().take(1).copied().collect();
+        let all_faults = self.faults.keys().copied().collect();
+        let mut fault_sets = vec![last_fault, all_faults];
+        fault_sets.dedup();
+        fault_sets
+    }
+
+    /// Turns an excerpt into a retry, whose operations keep [`FAULT_MARGIN`] from the last fault.
+    fn make_retry(&self, mut excerpt: Excerpt) -> Excerpt {
+        if let Some((_, interval)) = self.faults.last_key_value() {
+            for operation in &mut excerpt.operations {
+                *operation = operation.shifted_away_from(interval, FAULT_MARGIN);
+            }
+        }
+        excerpt.is_retry = true;
+        excerpt
+    }
+}
+
+/// Returns the intervals of the faults that were active between `from` and `to`, by position.
+fn faults_between(
+    history: &History,
+    from: Duration,
+    to: Duration,
+) -> BTreeMap<usize, RangeInclusive<Duration>> {
+    let faults = fault_intervals(history);
+    // A fault that affects several nodes has one interval per node, but starts with a single
+    // history entry. To find a fault's position, count the earlier start entries instead of the
+    // earlier intervals.
+    let start_indices: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
+    faults
+        .iter()
+        .filter(|fault| fault.overlaps(from, to))
+        .map(|fault| {
+            let position = start_indices.range(..fault.index).count();
+            (position, fault.from..=fault.to)
+        })
+        .collect()
 }
 
 #[cfg(test)]

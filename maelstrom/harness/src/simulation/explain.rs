@@ -22,8 +22,11 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     // `simulate` and intercepts the resulting run, so the return value of `simulate` is not needed.
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     let run = replay_and_explain(Reduction::default(), &replay)?;
-    (run.failure().is_some() || run.results.has_workload_anomaly())
-        .then_some(run.results.diagnosis)?
+    if run.failure().is_some() || run.results.has_workload_anomaly() {
+        run.results.diagnosis
+    } else {
+        None
+    }
 }
 
 /// Replays a run, keeping only the operations and faults that `reduction` selects. If the replayed run shows an

@@ -140,10 +140,8 @@ impl Load {
                 *node < node_count,
                 "a client of n{node}, in a cluster of {node_count} nodes"
             );
-            let node_threads = (*node..).step_by(node_count);
-            let existing_threads = node_threads.take_while(|&thread| thread < threads.len());
-            let idle_thread = existing_threads
-                .into_iter()
+            let idle_thread = (*node..threads.len())
+                .step_by(node_count)
                 .find(|&thread| threads[thread].is_empty());
             let thread = idle_thread.unwrap_or_else(|| {
                 threads.resize(threads.len() + node_count, Vec::new());

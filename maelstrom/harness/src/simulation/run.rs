@@ -46,8 +46,9 @@ pub struct Run {
 
 /// Returns the first index at which two lists differ, and their items at that index.
 fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&T>; 2])> {
-    let pairs = (0..a.len().max(b.len())).map(|index| (index, [a.get(index), b.get(index)]));
-    pairs.into_iter().find(|(_, [a, b])| a != b)
+    (0..a.len().max(b.len()))
+        .map(|index| (index, [a.get(index), b.get(index)]))
+        .find(|(_, [a, b])| a != b)
 }
 
 impl Run {
@@ -394,15 +395,23 @@ impl Run {
             failures.insert("availability".to_owned());
         }
         if failures.is_empty() {
-            let kinds = self.warnings().iter().map(|warning| warning.kind);
-            let bugs = kinds.filter(|kind| kind.weight() != Weight::Note);
-            let stall = self.outcome.recovery_record.stall.as_ref();
-            let symptom = stall.map(|stall| format!(" with {:?}", stall.symptom));
-            failures.extend(
-                bugs.map(|kind| format!("{kind}{}", symptom.as_deref().unwrap_or_default())),
-            );
+            return self.bug_warning_kinds();
         }
         failures
+    }
+
+    /// Returns the names of the warnings that prove or suggest a bug. If the cluster stalled, each
+    /// name includes the symptom of the stall.
+    fn bug_warning_kinds(&self) -> BTreeSet<String> {
+        let suffix = match &self.outcome.recovery_record.stall {
+            Some(stall) => format!(" with {:?}", stall.symptom),
+            None => String::new(),
+        };
+        self.warnings()
+            .iter()
+            .filter(|warning| warning.kind.weight() != Weight::Note)
+            .map(|warning| format!("{}{suffix}", warning.kind))
+            .collect()
     }
 
     /// Writes the run's metadata, history and results to a new directory under `root`, and returns the path of its

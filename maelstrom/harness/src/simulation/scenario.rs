@@ -66,16 +66,8 @@ impl ScenarioReporter {
         let package = std::env::var("CARGO_PKG_NAME").ok();
         let (command, heading) = match package {
             Some(package) => (
-                if is_integration_test(&program) {
-                    format!("cargo test -q -p {package} --test {program}")
-                } else {
-                    format!("cargo test -q -p {package}")
-                },
-                if program == package.replace('-', "_") {
-                    package
-                } else {
-                    format!("{package}, {program}")
-                },
+                cargo_command(&package, &program),
+                heading_for(package, &program),
             ),
             None => (executable.display().to_string(), program),
         };
@@ -234,6 +226,23 @@ fn program_name(executable: &Path) -> String {
     match stem.rsplit_once('-') {
         Some((name, _)) => name.to_owned(),
         None => stem.into_owned(),
+    }
+}
+
+/// Returns the Cargo command that runs the test binary `program`.
+fn cargo_command(package: &str, program: &str) -> String {
+    if is_integration_test(program) {
+        format!("cargo test -q -p {package} --test {program}")
+    } else {
+        format!("cargo test -q -p {package}")
+    }
+}
+
+fn heading_for(package: String, program: &str) -> String {
+    if program == package.replace('-', "_") {
+        package
+    } else {
+        format!("{package}, {program}")
     }
 }
 

@@ -104,9 +104,10 @@ impl Generator for Script {
         state.is_free = (0..context.threads.len())
             .map(|thread| context.threads.is_free(thread))
             .collect();
-        if state.is_finished
-            || state.operations.iter().all(VecDeque::is_empty) && !state.has_manual_release
-        {
+        // With manual release, only a call to `finish` ends the script.
+        let has_run_out =
+            !state.has_manual_release && state.operations.iter().all(VecDeque::is_empty);
+        if state.is_finished || has_run_out {
             return Next::Done;
         }
         let thread = if state.has_manual_release {
@@ -117,18 +118,17 @@ impl Generator for Script {
                 .threads
                 .random_free_among(context.rng, has_operations_left)
         };
-        let invocation =
-            thread.and_then(|thread| Some((thread, state.operations[thread].pop_front()?)));
-        match invocation {
-            Some((thread, invocation)) => {
-                state.is_free[thread] = false;
-                Next::Invoke {
-                    thread,
-                    at: context.now,
-                    invocation,
-                }
-            }
-            None => Next::Wait(None),
+        let Some(thread) = thread else {
+            return Next::Wait(None);
+        };
+        let Some(invocation) = state.operations[thread].pop_front() else {
+            return Next::Wait(None);
+        };
+        state.is_free[thread] = false;
+        Next::Invoke {
+            thread,
+            at: context.now,
+            invocation,
         }
     }
 

@@ -65,12 +65,10 @@ fn run_scenario(count: u64, scenario: &(dyn Fn(Seed) + Sync)) -> Totals {
     let failure = failed_seed.map(|failed_seed| {
         let replay_command = reporter.replay_command(failed_seed.seed);
         let mut lines = failed_seed.describe(&replay_command);
-        if !is_already_shrunk {
-            lines.extend(
-                failed_seed
-                    .investigate(&replay_command, scenario)
-                    .unwrap_or_default(),
-            );
+        if !is_already_shrunk
+            && let Some(findings) = failed_seed.investigate(&replay_command, scenario)
+        {
+            lines.extend(findings);
         }
         Failure {
             seed: Some(failed_seed.seed),
@@ -131,12 +129,14 @@ impl FailedSeed {
     fn describe(&self, replay_command: &str) -> Vec<String> {
         let headline = format!("seed {}", self.seed);
         let message = panics::message(&*self.panic);
-        let mut lines = match &self.record.description {
-            // The panic message already starts with the headline, so do not repeat it.
-            _ if message.starts_with(&headline) => Vec::new(),
-            Some(description) => vec![format!("{headline}: {description}")],
-            None => vec![headline],
-        };
+        let mut lines = Vec::new();
+        // Do not repeat the headline if the panic message already starts with it.
+        if !message.starts_with(&headline) {
+            lines.push(match &self.record.description {
+                Some(description) => format!("{headline}: {description}"),
+                None => headline,
+            });
+        }
         lines.extend(message.lines().map(str::to_owned));
         lines.push(format!("replay: {replay_command}"));
         lines

@@ -88,22 +88,7 @@ impl RecordedAttack {
         let rounds: BTreeSet<u64> = self.moves.iter().map(|id| id.round()).collect();
         // Round 0 prepares the attack, so it is always kept.
         let rounds: Vec<u64> = rounds.into_iter().filter(|round| *round > 0).collect();
-        let exceeds_window = rounds.len() > MAX_WINDOW_ROUNDS;
-        // Choose one of three options: keep a window of rounds, omit one round, or keep all rounds. For a long attack,
-        // a window is the most likely choice.
-        let kept_rounds = match rng.random_range(0..10) {
-            ..6 if exceeds_window => self.sample_window(&rounds, rng),
-            0 => self.sample_window(&rounds, rng),
-            1 | 2 | 6 => {
-                let omitted_round = rounds.choose(rng).copied();
-                rounds
-                    .iter()
-                    .copied()
-                    .filter(|round| Some(*round) != omitted_round)
-                    .collect()
-            }
-            _ => rounds.clone(),
-        };
+        let kept_rounds = self.sample_rounds(&rounds, rng);
         // Also omit a fraction of the individual moves. The fraction tends to be larger if all rounds are kept.
         let omitted_fraction = if kept_rounds.len() < rounds.len() {
             [0.0, 0.0, 0.3].choose(rng)
@@ -115,9 +100,29 @@ impl RecordedAttack {
         if kept_rounds.len() == rounds.len() {
             omitted_moves.extend(self.sample_move_group(rng));
         }
-        self.select_moves(|id| {
-            (id.round() == 0 || kept_rounds.contains(&id.round())) && !omitted_moves.contains(&id)
-        })
+        let is_round_kept = |round: u64| round == 0 || kept_rounds.contains(&round);
+        self.select_moves(|id| is_round_kept(id.round()) && !omitted_moves.contains(&id))
+    }
+
+    /// Chooses one of three options: keep a window of rounds, omit one round, or keep all rounds.
+    /// For a long attack, a window is the most likely choice.
+    fn sample_rounds(&self, rounds: &[u64], rng: &mut ChaCha8Rng) -> Vec<u64> {
+        let choice = rng.random_range(0..10);
+        let window_chances = if rounds.len() > MAX_WINDOW_ROUNDS {
+            6
+        } else {
+            1
+        };
+        if choice < window_chances {
+            return self.sample_window(rounds, rng);
+        }
+        let mut kept_rounds = rounds.to_vec();
+        // This leaves one chance in ten for a long attack, and three for a short one.
+        let omits_one_round = matches!(choice, 1 | 2 | 6);
+        if omits_one_round && let Some(omitted_round) = rounds.choose(rng) {
+            kept_rounds.retain(|round| round != omitted_round);
+        }
+        kept_rounds
     }
 
     /// Samples a few consecutive rounds that end at the failure or soon after it.
@@ -154,8 +159,9 @@ impl RecordedAttack {
             0 => *id == chosen_move,
             1 => id.has_same_kind_as(chosen_move),
             _ => {
-                *id == chosen_move
-                    || id.round() == chosen_move.round() && self.request_moves.contains(id)
+                let is_request_in_round =
+                    id.round() == chosen_move.round() && self.request_moves.contains(id);
+                *id == chosen_move || is_request_in_round
             }
         };
         self.optional_moves().filter(is_in_group).collect()

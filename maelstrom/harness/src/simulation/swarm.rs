@@ -212,19 +212,11 @@ impl Swarm {
         let clients_per_node = rng.random_range(self.clients_per_node.clone());
         let rate = rng.random_range(self.rate.clone()).round();
         let latency = sample_latency(self.latency_max, &mut rng);
-        let time_limit = self.load.settings.time_limit;
-        let faults_end = time_limit.saturating_sub(self.load.fault_free_tail);
-        let faults = self.fault_kinds.iter().filter_map(|kind| {
-            // Each kind has its own random stream, so that adding or removing a kind does not change the others.
-            let mut rng = seed.stream(kind.name());
-            let is_included: bool = rng.random();
-            is_included.then(|| kind.sample(faults_end, &mut rng))
-        });
         let configuration = Configuration {
             seed,
             nodes,
             latency,
-            faults: faults.collect(),
+            faults: self.sample_faults(seed),
             adversary: None,
             records_all_messages: false,
             load: self
@@ -244,6 +236,22 @@ impl Swarm {
         } else {
             configuration
         }
+    }
+
+    /// Includes each kind of fault with probability ½, and samples its severity and timing.
+    fn sample_faults(&self, seed: Seed) -> Vec<ScheduledFault> {
+        let time_limit = self.load.settings.time_limit;
+        let faults_end = time_limit.saturating_sub(self.load.fault_free_tail);
+        let mut faults = Vec::new();
+        for kind in &self.fault_kinds {
+            // Each kind has its own random stream, so that adding or removing a kind does not
+            // change the others.
+            let mut rng = seed.stream(kind.name());
+            if rng.random() {
+                faults.push(kind.sample(faults_end, &mut rng));
+            }
+        }
+        faults
     }
 
     /// Adds the adversary to a configuration, and removes the fault kinds that the adversary replaces.

@@ -111,17 +111,13 @@ impl Clocks {
     pub(super) fn run_freely(&mut self, limit: Duration) -> Result<(Duration, Option<Event>)> {
         let mut total_elapsed = Duration::ZERO;
         loop {
-            while let Some(clock) = self
-                .remaining_time
-                .iter()
-                .position(|remaining_time| !remaining_time.is_zero())
-            {
+            while let Some(clock) = self.first_clock_with_time_left() {
                 let (elapsed, event) = self.advance(clock, self.remaining_time[clock])?;
-                self.remaining_time[clock] = self.remaining_time[clock].saturating_sub(elapsed);
-                match event {
-                    None => self.remaining_time[clock] = Duration::ZERO,
-                    event => return Ok((total_elapsed, event)),
+                if event.is_some() {
+                    self.remaining_time[clock] = self.remaining_time[clock].saturating_sub(elapsed);
+                    return Ok((total_elapsed, event));
                 }
+                self.remaining_time[clock] = Duration::ZERO;
             }
             let slice = TIME_SLICE.min(limit - total_elapsed);
             if slice.is_zero() {
@@ -130,6 +126,11 @@ impl Clocks {
             total_elapsed += slice;
             self.remaining_time.fill(slice);
         }
+    }
+
+    /// Returns the first clock that has not finished the current slice.
+    fn first_clock_with_time_left(&self) -> Option<usize> {
+        self.remaining_time.iter().position(|time| !time.is_zero())
     }
 
     /// A host numbers its own nodes from 0. This method replaces that local index in `event` with the node's index in

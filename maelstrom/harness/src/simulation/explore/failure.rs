@@ -6,6 +6,9 @@
 
 use std::any::Any;
 
+use serde_json::Value as Json;
+
+use super::races::causally_grouped;
 use super::step::{PacketId, Step, to_text};
 use super::trace::{Strategy, Trace};
 use super::{CheckResult, Order, Scope};
@@ -16,9 +19,6 @@ use crate::service;
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::scenario::{Failure, ScenarioReporter};
 use crate::text::shortened;
-use serde_json::Value as Json;
-
-use super::races::causally_grouped;
 
 /// The maximum number of rounds of delta debugging. Removing steps in one round may allow the next round to remove
 /// more.
@@ -63,11 +63,9 @@ pub(super) fn shrink_and_report(
     let mut lines = vec![format!(
         "a schedule fails, after {passed_count} that do not:"
     )];
-    lines.extend(
-        (1..)
-            .zip(describe(&trace))
-            .map(|(number, line)| format!("{number:>3}  {line}")),
-    );
+    for (number, line) in (1..).zip(describe(&trace)) {
+        lines.push(format!("{number:>3}  {line}"));
+    }
     lines.extend(panics::message(&*panic).lines().map(str::to_owned));
     lines.push(format!("replay: {replay_command}"));
     lines.extend(order.0.report_hint.take());
@@ -130,30 +128,37 @@ fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttem
 /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
 pub(super) fn describe(trace: &Trace) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for (index, (executed_step, step_input)) in trace
-        .executed_steps
-        .iter()
-        .zip(&trace.input_descriptions)
-        .enumerate()
-    {
-        let previous_step = index
-            .checked_sub(1)
-            .map(|previous_index| trace.executed_steps[previous_index].effect.step);
+    let steps = trace.executed_steps.iter().zip(&trace.input_descriptions);
+    for (index, (executed_step, step_input)) in steps.enumerate() {
         let operations = trace.operations.get(index).map_or(&[][..], Vec::as_slice);
-        let operations = describe_operations(operations, trace);
-        match (previous_step, executed_step.effect.step, lines.last_mut()) {
-            (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
-                if executed_step.enabled_by == index.checked_sub(1)
-                    && (request.src, request.dest) == (reply.dest, reply.src) =>
-            {
-                *line += &format!(" → {}{operations}", describe_body(step_input));
-            }
-            (_, step, _) => {
-                lines.push(describe_step(step, step_input, trace.node_count) + &operations)
-            }
+        let operations_text = describe_operations(operations, trace);
+        if is_reply_to_previous_step(trace, index)
+            && let Some(line) = lines.last_mut()
+        {
+            *line += &format!(" → {}{operations_text}", describe_body(step_input));
+        } else {
+            let step = executed_step.effect.step;
+            lines.push(describe_step(step, step_input, trace.node_count) + &operations_text);
         }
     }
     lines
+}
+
+/// Returns whether step `index` delivers the reply to a message that the previous step delivered.
+fn is_reply_to_previous_step(trace: &Trace, index: usize) -> bool {
+    let Some(previous_index) = index.checked_sub(1) else {
+        return false;
+    };
+    let previous = &trace.executed_steps[previous_index];
+    let current = &trace.executed_steps[index];
+    let (Step::Deliver(request), Step::Deliver(reply)) =
+        (previous.effect.step, current.effect.step)
+    else {
+        return false;
+    };
+    current.enabled_by == Some(previous_index)
+        && reply.src == request.dest
+        && reply.dest == request.src
 }
 
 fn describe_step(step: Step, step_input: &str, node_count: usize) -> String {
@@ -191,11 +196,12 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     let mut text = String::new();
     for operation in operations {
         let Operation { f, value, .. } = operation;
-        text += &match (operation.kind, thread_of(operation)) {
-            (Kind::Invoke, _) => format!(" {f} {value}"),
-            (Kind::Ok, client) => format!("; client {client}: ok {value}"),
-            (Kind::Fail, client) => format!("; client {client}: refused"),
-            (Kind::Info, client) => format!("; client {client}: unknown outcome"),
+        let client = thread_of(operation);
+        text += &match operation.kind {
+            Kind::Invoke => format!(" {f} {value}"),
+            Kind::Ok => format!("; client {client}: ok {value}"),
+            Kind::Fail => format!("; client {client}: refused"),
+            Kind::Info => format!("; client {client}: unknown outcome"),
         };
     }
     text

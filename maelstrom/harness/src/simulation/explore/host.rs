@@ -66,9 +66,11 @@ impl ScheduledHost {
     pub(super) fn new(
         clocks: Clocks,
         node_count: usize,
-        (script, in_flight): (Script, InFlight),
+        script: Script,
+        in_flight: InFlight,
         mut strategy: Strategy,
-        (warm_up, should_run_freely_afterward): (Duration, bool),
+        warm_up: Duration,
+        should_run_freely_afterward: bool,
     ) -> ScheduledHost {
         // From now on, operations and messages wait until this host releases them.
         script.enable_manual_release();
@@ -113,8 +115,9 @@ impl ScheduledHost {
         let (elapsed, event) = self.clocks.run_freely(limit)?;
         self.now += elapsed;
         match event {
-            None if until.is_none() => bail!("the run does not end: all nodes wait for messages"),
-            event => Ok(event.unwrap_or(Event::TimeReached)),
+            Some(event) => Ok(event),
+            None if until.is_some() => Ok(Event::TimeReached),
+            None => bail!("the run does not end: all nodes wait for messages"),
         }
     }
 
@@ -156,22 +159,18 @@ impl ScheduledHost {
             return Err(EndReason::TooLong);
         }
         let enabled_steps = self.tracker.enabled_steps();
-        let steps = enabled_steps.iter().map(|(step, _)| *step);
-        self.tracker
-            .trace
-            .enabled_steps
-            .push(steps.clone().collect());
+        let steps = enabled_steps.iter().map(|enabled| enabled.step).collect();
+        self.tracker.trace.enabled_steps.push(steps);
+        if enabled_steps.is_empty() {
+            return Err(EndReason::Complete);
+        }
         match &mut self.strategy.continuation {
-            _ if enabled_steps.is_empty() => Err(EndReason::Complete),
             Continuation::Stop => Err(EndReason::Complete),
-            Continuation::Search { .. } => {
-                let is_outside_sleep_set =
-                    |step: &Step| !self.sleep_set.iter().any(|effect| effect.step == *step);
-                steps
-                    .clone()
-                    .find(is_outside_sleep_set)
-                    .ok_or(EndReason::SleepSetBlocked)
-            }
+            Continuation::Search { .. } => enabled_steps
+                .iter()
+                .map(|enabled| enabled.step)
+                .find(|step| !self.sleep_set.iter().any(|effect| effect.step == *step))
+                .ok_or(EndReason::SleepSetBlocked),
             Continuation::Sample(sampler) => Ok(sampler.sample(&enabled_steps)),
         }
     }
@@ -180,36 +179,38 @@ impl ScheduledHost {
     fn start_step(&mut self, step: Step) -> Result<Event> {
         let message_number = self.tracker.open_step(step, self.clocks.is_shared());
         self.now += STEP_DURATION;
-        match (step, message_number) {
-            (Step::Invoke(thread), _) => self.tracker.script.release_thread(thread),
-            (Step::Deliver(_), Some(message_number)) => {
-                self.tracker.in_flight.deliver(message_number);
+        let number = || message_number.expect("a message in flight has a number");
+        match step {
+            Step::Invoke(thread) => self.tracker.script.release_thread(thread),
+            Step::Deliver(_) => {
+                self.tracker.in_flight.deliver(number());
             }
-            (Step::Copy(_), Some(message_number)) => {
-                self.tracker.in_flight.deliver_copy(message_number);
+            Step::Copy(_) => {
+                self.tracker.in_flight.deliver_copy(number());
             }
-            (Step::Drop(_), Some(message_number)) => {
-                self.tracker.in_flight.drop_message(message_number);
+            Step::Drop(_) => {
+                self.tracker.in_flight.drop_message(number());
             }
-            (Step::Crash(node), _) => return Ok(Event::Crash { node }),
-            (Step::Timeout(clock), _) => {
-                let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_STEP_MAX)?;
-                // If the clients share the nodes' clock, the same time has elapsed for the clients. Otherwise, the
-                // clients' clock stands still, so their requests do not time out.
-                if self.clocks.is_shared() {
-                    self.now += elapsed;
-                }
-                return match event {
-                    // The timeout had no visible effect, so a search abandons this schedule.
-                    None if matches!(self.strategy.continuation, Continuation::Search { .. }) => {
-                        self.abort_run(EndReason::NoOpTimeout)
-                    }
-                    event => Ok(event.unwrap_or(Event::TimeReached)),
-                };
-            }
-            (Step::Deliver(_) | Step::Copy(_) | Step::Drop(_), None) => {
-                unreachable!("a message in flight has a number")
-            }
+            Step::Crash(node) => return Ok(Event::Crash { node }),
+            Step::Timeout(clock) => return self.fire_timeout(clock),
+        }
+        Ok(Event::TimeReached)
+    }
+
+    /// Advances one clock until a node produces output.
+    fn fire_timeout(&mut self, clock: usize) -> Result<Event> {
+        let (elapsed, event) = self.clocks.advance(clock, TIMEOUT_STEP_MAX)?;
+        // If the clients share the nodes' clock, the same time has elapsed for the clients.
+        // Otherwise, the clients' clock stands still, so their requests do not time out.
+        if self.clocks.is_shared() {
+            self.now += elapsed;
+        }
+        if let Some(event) = event {
+            return Ok(event);
+        }
+        // The timeout had no visible effect, so a search abandons this schedule.
+        if matches!(self.strategy.continuation, Continuation::Search { .. }) {
+            return self.abort_run(EndReason::NoOpTimeout);
         }
         Ok(Event::TimeReached)
     }

@@ -138,26 +138,28 @@ impl Limits {
         // With a shared clock, one timeout affects all nodes. That step is represented as `Step::Timeout(0)`.
         if self.has_shared_clock {
             let is_idle = idle_states.contains(Location::Everywhere, trace.state_hashes[depth]);
-            return Vec::from_iter((!is_idle).then_some(Step::Timeout(0)));
+            return if is_idle {
+                Vec::new()
+            } else {
+                vec![Step::Timeout(0)]
+            };
         }
         let is_idle = |node: usize| {
             let location = Location::Node(node);
-            let state = match trace.executed_steps.get(depth) {
-                Some(next_step) if next_step.effect.location == location => {
-                    Some(next_step.local_state_hash)
-                }
-                Some(_) => None,
-                None => Some(
-                    trace
-                        .local_state_hashes
-                        .get(&location)
-                        .copied()
-                        .unwrap_or_default(),
-                ),
-            };
+            let state = local_state_hash(trace, depth, location);
             state.is_some_and(|state| idle_states.contains(location, state))
         };
         let timeouts = nodes.iter().filter(|&&node| !is_idle(node));
         timeouts.copied().map(Step::Timeout).collect()
     }
+}
+
+/// Returns the state of `location` after the first `depth` steps. The trace records that state only
+/// if the next step happens at `location`, or if there is no next step.
+fn local_state_hash(trace: &Trace, depth: usize, location: Location) -> Option<u64> {
+    let Some(next_step) = trace.executed_steps.get(depth) else {
+        let final_state = trace.local_state_hashes.get(&location).copied();
+        return Some(final_state.unwrap_or_default());
+    };
+    (next_step.effect.location == location).then_some(next_step.local_state_hash)
 }

@@ -229,10 +229,12 @@ impl fmt::Display for Explored {
     /// Writes the number of schedules, and whether the search was exhaustive.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} schedules", self.schedules)?;
-        match (self.open, self.endless) {
-            (0, 0) => f.write_str(" (exhaustive)"),
-            (0, endless) => write!(f, ", of which {endless} did not end"),
-            (open, _) => write!(f, ", and at least {open} more"),
+        if self.open > 0 {
+            write!(f, ", and at least {} more", self.open)
+        } else if self.endless > 0 {
+            write!(f, ", of which {} did not end", self.endless)
+        } else {
+            f.write_str(" (exhaustive)")
         }
     }
 }
@@ -333,13 +335,15 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
     };
     let mut simulation = simulation.in_flight(in_flight.clone());
     simulation.client_script = Some(script.clone());
-    let phase_options = (scope.warm_up, load.final_operation.is_some());
+    let should_run_freely_afterward = load.final_operation.is_some();
     let mut host = ScheduledHost::new(
         clocks,
         names.len(),
-        (script, in_flight),
+        script,
+        in_flight,
         strategy,
-        phase_options,
+        scope.warm_up,
+        should_run_freely_afterward,
     );
     let (plan, check_outcome) = simulation.into_plan(load);
     let outcome = phases::run(plan, &mut host, &mut NoopObserver);

@@ -45,6 +45,10 @@ impl Predecessors {
         self.0[step / 64] >> (step % 64) & 1 == 1
     }
 
+    fn contains_any(&self, steps: &[usize]) -> bool {
+        steps.iter().any(|&step| self.contains(step))
+    }
+
     fn insert_with_predecessors(&mut self, step: usize, step_predecessors: &Predecessors) {
         for (word, other) in self.0.iter_mut().zip(&step_predecessors.0) {
             *word |= other;
@@ -97,19 +101,14 @@ pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
     let mut steps = Vec::with_capacity(run.len());
     let mut last_step = None;
     while !remaining_steps.is_empty() {
-        let is_ready = |&&step: &&usize| {
-            !remaining_steps
-                .iter()
-                .any(|&other| predecessors[step].contains(other))
-        };
+        let is_ready = |step: usize| !predecessors[step].contains_any(&remaining_steps);
         let is_enabled_by_last =
-            |step: &&usize| last_step.is_some() && run[**step].enabled_by == last_step;
-        let next_step = remaining_steps
+            |step: usize| last_step.is_some() && run[step].enabled_by == last_step;
+        let next_step = *remaining_steps
             .iter()
-            .filter(is_ready)
-            .find(is_enabled_by_last)
-            .or_else(|| remaining_steps.iter().find(is_ready));
-        let next_step = *next_step.expect("the first remaining step has no remaining predecessor");
+            .find(|&&step| is_ready(step) && is_enabled_by_last(step))
+            .or_else(|| remaining_steps.iter().find(|&&step| is_ready(step)))
+            .expect("the first remaining step has no remaining predecessor");
         remaining_steps.retain(|&step| step != next_step);
         steps.push(run[next_step].effect.step);
         last_step = Some(next_step);
@@ -133,10 +132,7 @@ fn initials(
         if predecessors[step].contains(earlier) {
             continue;
         }
-        if !independent_steps
-            .iter()
-            .any(|&other| predecessors[step].contains(other))
-        {
+        if !predecessors[step].contains_any(&independent_steps) {
             initials.push(run[step].effect.step);
         }
         independent_steps.push(step);

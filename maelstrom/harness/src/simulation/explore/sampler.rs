@@ -73,9 +73,21 @@ enum PriorityKey {
     Step(Step),
 }
 
-/// A pair `(step, enabled_by)`. If an earlier step enabled `step`, then `enabled_by` is the index of that earlier step
-/// in the schedule.
-pub(super) type EnabledStep = (Step, Option<usize>);
+/// A step that can happen next.
+#[derive(Clone, Copy)]
+pub(super) struct EnabledStep {
+    pub(super) step: Step,
+    /// The index of the earlier step in the schedule that enabled this step, if any.
+    pub(super) enabled_by: Option<usize>,
+}
+
+/// An enabled step with the priority of its causal chain.
+#[derive(Clone, Copy)]
+struct Candidate {
+    enabled: EnabledStep,
+    key: PriorityKey,
+    priority: f64,
+}
 
 impl Sampler {
     /// Creates a sampler for one schedule. `schedule_number` is the random seed.
@@ -101,87 +113,112 @@ impl Sampler {
 
     /// Returns one of the `enabled_steps`, or an optional step such as a crash.
     pub(super) fn sample(&mut self, enabled_steps: &[EnabledStep]) -> Step {
-        let optional_step = self.sample_optional_step(enabled_steps);
-        let chosen_step = match (optional_step, self.sampling) {
-            (Some(step), _) => (step, None),
-            (None, Sampling::Uniform) => *enabled_steps
+        let chosen = match self.sample_optional_step(enabled_steps) {
+            Some(step) => EnabledStep {
+                step,
+                enabled_by: None,
+            },
+            None => self.sample_enabled_step(enabled_steps),
+        };
+        let chain = self.chain_of(chosen);
+        self.step_chains.push(chain);
+        chosen.step
+    }
+
+    fn sample_enabled_step(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
+        match self.sampling {
+            Sampling::Uniform => *enabled_steps
                 .choose(&mut self.rng)
                 .expect("some step is possible"),
-            (None, Sampling::Priorities) => self.sample_by_chain(enabled_steps),
-            (None, Sampling::PartialOrder) => self.sample_by_step(enabled_steps),
-        };
-        let chain = self.chain_of(chosen_step);
-        self.step_chains.push(chain);
-        chosen_step.0
+            Sampling::Priorities => self.sample_by_chain(enabled_steps),
+            Sampling::PartialOrder => self.sample_by_step(enabled_steps),
+        }
     }
 
     /// Returns the ID of the causal chain that a step would belong to if it ran next. If the step was enabled by the
     /// last step of a chain, it extends that chain. Otherwise, it starts a new chain. A chain's ID is the position of
     /// its first step in the schedule, counting from 1.
-    fn chain_of(&self, (_, enabled_by): EnabledStep) -> usize {
-        let predecessor = enabled_by.map(|step| (step, self.step_chains[step]));
-        let is_chain_end =
-            |&(step, chain): &(usize, usize)| !self.step_chains[step + 1..].contains(&chain);
-        match predecessor.filter(is_chain_end) {
-            Some((_, chain)) => chain,
-            None => self.step_chains.len() + 1,
+    fn chain_of(&self, enabled: EnabledStep) -> usize {
+        if let Some(predecessor) = enabled.enabled_by {
+            let chain = self.step_chains[predecessor];
+            let is_chain_end = !self.step_chains[predecessor + 1..].contains(&chain);
+            if is_chain_end {
+                return chain;
+            }
         }
+        self.step_chains.len() + 1
+    }
+
+    /// Returns the priority of a chain or a step. The first call for each key samples it.
+    fn priority_of(&mut self, key: PriorityKey) -> f64 {
+        *self
+            .priorities
+            .entry(key)
+            .or_insert_with(|| self.rng.random())
     }
 
     fn sample_by_chain(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
+        let step_index = self.step_chains.len();
         loop {
-            let mut best_candidate: Option<(f64, EnabledStep, PriorityKey)> = None;
-            for &step in enabled_steps {
-                // If the step would start a new chain, that chain does not exist yet. Use the step itself as the key.
-                let key = match self.chain_of(step) {
-                    chain if chain <= self.step_chains.len() => PriorityKey::Chain(chain),
-                    _ => PriorityKey::Step(step.0),
-                };
-                let priority = *self
-                    .priorities
-                    .entry(key)
-                    .or_insert_with(|| self.rng.random());
-                if best_candidate.is_none_or(|(best_priority, ..)| priority > best_priority) {
-                    best_candidate = Some((priority, step, key));
-                }
-            }
-            let (priority, step, key) = best_candidate.expect("some step is possible");
-            let step_index = self.step_chains.len();
+            let best = self.best_candidate_by_chain(enabled_steps);
             let Some(change_index) = self
                 .change_points
                 .iter()
                 .position(|change| *change == step_index)
             else {
-                // This is not a change point, so the step runs, and its chain keeps the step's priority.
+                // This is not a change point, so the step runs, and its chain keeps its priority.
+                let chain = self.chain_of(best.enabled);
                 self.priorities
-                    .insert(PriorityKey::Chain(self.chain_of(step)), priority);
-                return step;
+                    .insert(PriorityKey::Chain(chain), best.priority);
+                return best.enabled;
             };
             // This is a change point. Give the chain a priority below all others, and choose again.
             self.change_points.remove(change_index);
-            self.priorities
-                .insert(key, -(step_index as f64) - self.rng.random::<f64>());
+            let lowest_priority = -(step_index as f64) - self.rng.random::<f64>();
+            self.priorities.insert(best.key, lowest_priority);
         }
+    }
+
+    /// Returns the first of the steps whose chain has the highest priority.
+    fn best_candidate_by_chain(&mut self, enabled_steps: &[EnabledStep]) -> Candidate {
+        let mut best: Option<Candidate> = None;
+        for &enabled in enabled_steps {
+            // If the step would start a new chain, that chain does not exist yet. Use the step
+            // itself as the key.
+            let chain = self.chain_of(enabled);
+            let key = if chain <= self.step_chains.len() {
+                PriorityKey::Chain(chain)
+            } else {
+                PriorityKey::Step(enabled.step)
+            };
+            let priority = self.priority_of(key);
+            if best.is_none_or(|best| priority > best.priority) {
+                best = Some(Candidate {
+                    enabled,
+                    key,
+                    priority,
+                });
+            }
+        }
+        best.expect("some step is possible")
     }
 
     fn sample_by_step(&mut self, enabled_steps: &[EnabledStep]) -> EnabledStep {
         let node_count = self.limits.node_count;
-        let mut priority = |step: &EnabledStep| {
-            let entry = self.priorities.entry(PriorityKey::Step(step.0));
-            *entry.or_insert_with(|| self.rng.random())
-        };
-        let candidates = enabled_steps.iter().map(|step| (priority(step), *step));
-        let best_candidate = candidates.max_by(|(a, _), (b, _)| a.total_cmp(b));
-        let (_, chosen_step) = best_candidate.expect("some step is possible");
+        let (_, chosen) = enabled_steps
+            .iter()
+            .map(|&enabled| (self.priority_of(PriorityKey::Step(enabled.step)), enabled))
+            .max_by(|(a, _), (b, _)| a.total_cmp(b))
+            .expect("some step is possible");
         // The second argument is `has_shared_clock`, which affects only the location of a timeout.
         let location_of = |step: Step| step.location(node_count, false);
         // A step's *location* is where it takes effect, usually a node. Remove the priorities of all steps at the
         // chosen step's location, so that they get new priorities next time.
         self.priorities.retain(|key, _| match key {
-            PriorityKey::Step(step) => location_of(*step) != location_of(chosen_step.0),
+            PriorityKey::Step(step) => location_of(*step) != location_of(chosen.step),
             PriorityKey::Chain(_) => true,
         });
-        chosen_step
+        chosen
     }
 
     /// Occasionally returns an optional step, as long as the limit for its kind has not been reached.
@@ -203,14 +240,16 @@ impl Sampler {
         }
         let packets: Vec<_> = enabled_steps
             .iter()
-            .filter_map(|(step, _)| step.packet_between_nodes(node_count))
+            .filter_map(|enabled| enabled.step.packet_between_nodes(node_count))
             .collect();
         let packet = *packets.choose(&mut self.rng)?;
         if self.try_spend_budget(|limits| &mut limits.losses) {
             return Some(Step::Drop(packet));
         }
-        self.try_spend_budget(|limits| &mut limits.duplicates)
-            .then_some(Step::Copy(packet))
+        if self.try_spend_budget(|limits| &mut limits.duplicates) {
+            return Some(Step::Copy(packet));
+        }
+        None
     }
 
     /// Decides at random whether to take an optional step of one kind now, and returns `true` if so. `budget` selects
@@ -219,7 +258,9 @@ impl Sampler {
     fn try_spend_budget(&mut self, budget: fn(&mut Limits) -> &mut usize) -> bool {
         let budget = budget(&mut self.limits);
         let should_take = *budget > 0 && self.rng.random_bool(OPTIONAL_STEP_PROBABILITY);
-        *budget -= usize::from(should_take);
+        if should_take {
+            *budget -= 1;
+        }
         should_take
     }
 }

@@ -124,21 +124,17 @@ enum Job {
 
 impl Job {
     fn strategy(&self, limits: &Limits) -> Strategy {
-        let (prefix, continuation) = match self {
+        let continuation = match self {
             Job::Exhaustive(Some(task)) => return task.strategy(limits),
-            Job::Exhaustive(None) => (
-                Vec::new(),
-                Continuation::Search {
-                    sleep_set: Vec::new(),
-                },
-            ),
-            Job::Sampled(sampling, seed) => (
-                Vec::new(),
-                Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *seed))),
-            ),
+            Job::Exhaustive(None) => Continuation::Search {
+                sleep_set: Vec::new(),
+            },
+            Job::Sampled(sampling, seed) => {
+                Continuation::Sample(Box::new(Sampler::new(*sampling, limits, *seed)))
+            }
         };
         Strategy {
-            prefix,
+            prefix: Vec::new(),
             continuation,
         }
     }
@@ -264,20 +260,7 @@ impl<'a> Search<'a> {
             _ => {}
         }
         let tasks = match job {
-            Job::Exhaustive(task) => {
-                let limits = Limits {
-                    node_count: trace.node_count,
-                    // A sharded search disables partial-order reduction for the initial steps, so that all shards
-                    // enumerate the same prefixes.
-                    unreduced_steps: if self.shard.is_whole() {
-                        0
-                    } else {
-                        SHARD_PREFIX_STEPS
-                    },
-                    ..self.scope.limits.clone()
-                };
-                extend_tree(task.as_ref(), &trace, &limits, &self.idle_states)
-            }
+            Job::Exhaustive(task) => self.new_tasks(task.as_ref(), &trace),
             Job::Sampled(..) => Vec::new(),
         };
         let belongs_to_shard = matches!(job, Job::Sampled(..)) || self.belongs_to_shard(&steps);
@@ -288,12 +271,30 @@ impl<'a> Search<'a> {
             if belongs_to_shard && trace.end == Some(EndReason::Complete) {
                 state.fingerprints.insert(trace.fingerprint);
             }
-            state.too_long_count +=
-                u64::from(belongs_to_shard && trace.end == Some(EndReason::TooLong));
+            if belongs_to_shard && trace.end == Some(EndReason::TooLong) {
+                state.too_long_count += 1;
+            }
             state
                 .jobs
                 .extend(own_tasks.map(|task| Job::Exhaustive(Some(task))));
         });
+    }
+
+    /// Adds the executed schedule to the tree, and returns the schedules that branch off from it.
+    fn new_tasks(&self, task: Option<&Task>, trace: &Trace) -> Vec<Task> {
+        // A sharded search disables partial-order reduction for the initial steps, so that all
+        // shards enumerate the same prefixes.
+        let unreduced_steps = if self.shard.is_whole() {
+            0
+        } else {
+            SHARD_PREFIX_STEPS
+        };
+        let limits = Limits {
+            node_count: trace.node_count,
+            unreduced_steps,
+            ..self.scope.limits.clone()
+        };
+        extend_tree(task, trace, &limits, &self.idle_states)
     }
 
     fn finish_run(&self, update: impl FnOnce(&mut State)) {

@@ -99,8 +99,9 @@ impl Effect {
         let is_same_packet =
             self.step.packet().is_some() && self.step.packet() == other.step.packet();
         let is_invocation = |step| matches!(step, Step::Invoke(_));
-        let affects_real_time_order = is_invocation(self.step) && other.completes_operation
-            || self.completes_operation && is_invocation(other.step);
+        let begins_as_other_ends = is_invocation(self.step) && other.completes_operation;
+        let ends_as_other_begins = self.completes_operation && is_invocation(other.step);
+        let affects_real_time_order = begins_as_other_ends || ends_as_other_begins;
         is_same_location || is_global || is_same_packet || affects_real_time_order
     }
 }
@@ -130,31 +131,33 @@ impl FromStr for Step {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Step, String> {
-        let parse = || {
-            let (kind, rest) = text.split_at_checked(1)?;
-            let parse_index = || rest.parse().ok();
-            let parse_packet = || {
-                let (src, rest) = rest.split_once('-')?;
-                let (dest, nth) = rest.split_once('.')?;
-                let [src, dest, nth] = [src, dest, nth].map(|number| number.parse().ok());
-                Some(PacketId {
-                    src: src?,
-                    dest: dest?,
-                    nth: nth?,
-                })
-            };
-            match kind {
-                "b" => parse_index().map(Step::Invoke),
-                "d" => parse_packet().map(Step::Deliver),
-                "c" => parse_packet().map(Step::Copy),
-                "x" => parse_packet().map(Step::Drop),
-                "t" => parse_index().map(Step::Timeout),
-                "k" => parse_index().map(Step::Crash),
-                _ => None,
-            }
-        };
-        parse().ok_or_else(|| format!("expected a step such as b0, d0-1.2 or t1, not {text:?}"))
+        parse_step(text)
+            .ok_or_else(|| format!("expected a step such as b0, d0-1.2 or t1, not {text:?}"))
     }
+}
+
+fn parse_step(text: &str) -> Option<Step> {
+    let (kind, rest) = text.split_at_checked(1)?;
+    match kind {
+        "b" => rest.parse().ok().map(Step::Invoke),
+        "d" => parse_packet(rest).map(Step::Deliver),
+        "c" => parse_packet(rest).map(Step::Copy),
+        "x" => parse_packet(rest).map(Step::Drop),
+        "t" => rest.parse().ok().map(Step::Timeout),
+        "k" => rest.parse().ok().map(Step::Crash),
+        _ => None,
+    }
+}
+
+/// Parses a packet ID such as `0-1.2`.
+fn parse_packet(text: &str) -> Option<PacketId> {
+    let (src, rest) = text.split_once('-')?;
+    let (dest, nth) = rest.split_once('.')?;
+    Some(PacketId {
+        src: src.parse().ok()?,
+        dest: dest.parse().ok()?,
+        nth: nth.parse().ok()?,
+    })
 }
 
 /// Formats steps as a comma-separated list, such as `b0,d0-1.0,t1`.

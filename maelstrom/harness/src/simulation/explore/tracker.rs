@@ -84,6 +84,17 @@ impl StepTracker {
     /// this method when all nodes are idle.
     pub(super) fn close_step(&mut self) -> Option<Effect> {
         let last_step = self.trace.executed_steps.len().checked_sub(1);
+        self.add_new_messages(last_step);
+        let last_step = last_step?;
+        if !std::mem::take(&mut self.is_step_open) {
+            return None;
+        }
+        self.record_operations(last_step);
+        Some(self.trace.executed_steps[last_step].effect)
+    }
+
+    /// Copies the messages that were sent since the last call into `pending_messages`.
+    fn add_new_messages(&mut self, sending_step: Option<usize>) {
         for (number, message) in self.in_flight.list_from(self.next_message_number) {
             self.next_message_number = number + 1;
             let src = message.src.index();
@@ -98,14 +109,14 @@ impl StepTracker {
             let message_entry = PendingMessage {
                 packet,
                 message,
-                sending_step: last_step,
+                sending_step,
             };
             self.pending_messages.insert(number, message_entry);
         }
-        let last_step = last_step?;
-        if !std::mem::take(&mut self.is_step_open) {
-            return None;
-        }
+    }
+
+    /// Records the client operations that the step at index `last_step` invoked or completed.
+    fn record_operations(&mut self, last_step: usize) {
         let operations = self.script.take_new_entries();
         for operation in &operations {
             let Process::Client(process) = operation.process else {
@@ -130,22 +141,23 @@ impl StepTracker {
             }
         }
         self.trace.operations.push(operations);
-        Some(self.trace.executed_steps[last_step].effect)
     }
 
     /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. These steps
     /// must happen eventually. Faults are optional, so they are not included.
     pub(super) fn enabled_steps(&self) -> Vec<EnabledStep> {
-        let deliveries = self
-            .pending_messages
-            .values()
-            .map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
-        let invocations = self.script.ready_threads().into_iter().map(|thread| {
-            (
-                Step::Invoke(thread),
-                self.last_completion_steps.get(&thread).copied(),
-            )
+        let deliveries = self.pending_messages.values().map(|entry| EnabledStep {
+            step: Step::Deliver(entry.packet),
+            enabled_by: entry.sending_step,
         });
+        let invocations = self
+            .script
+            .ready_threads()
+            .into_iter()
+            .map(|thread| EnabledStep {
+                step: Step::Invoke(thread),
+                enabled_by: self.last_completion_steps.get(&thread).copied(),
+            });
         deliveries.chain(invocations).collect()
     }
 
@@ -165,8 +177,7 @@ impl StepTracker {
     ///
     /// Returns the sequence number of the message that the step acts on, if there is one.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
-        let node_count = self.trace.node_count;
-        let location = step.location(node_count, has_shared_clock);
+        let location = step.location(self.trace.node_count, has_shared_clock);
         let find_pending = |packet: PacketId| {
             let matching_entry = self
                 .pending_messages
@@ -195,15 +206,7 @@ impl StepTracker {
         let global_state = self.state_hash_at(Location::Everywhere);
         self.trace.state_hashes.push(global_state);
         let new_state = stable_hash_with(local_state, input_description.as_bytes());
-        match location {
-            Location::Network => {}
-            Location::Everywhere => {
-                let locations = (0..node_count).map(Location::Node);
-                self.local_state_hashes
-                    .extend(locations.map(|location| (location, new_state)));
-            }
-            _ => drop(self.local_state_hashes.insert(location, new_state)),
-        }
+        self.set_state_hash_at(location, new_state);
         let effect = Effect {
             step,
             location,
@@ -217,6 +220,20 @@ impl StepTracker {
         self.trace.input_descriptions.push(input_description);
         self.is_step_open = true;
         number
+    }
+
+    fn set_state_hash_at(&mut self, location: Location, hash: u64) {
+        match location {
+            Location::Network => {}
+            Location::Everywhere => {
+                for node in 0..self.trace.node_count {
+                    self.local_state_hashes.insert(Location::Node(node), hash);
+                }
+            }
+            Location::Node(_) | Location::Services => {
+                self.local_state_hashes.insert(location, hash);
+            }
+        }
     }
 
     /// Returns a hash of everything that has happened at a location. For `Location::Everywhere`, the hash covers all

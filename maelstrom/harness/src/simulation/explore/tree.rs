@@ -7,7 +7,7 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::limits::{IdleStates, Limits};
-use super::races::{ExecutedStep, Reversal, reversals};
+use super::races::{Reversal, reversals};
 use super::step::{Effect, Step};
 use super::trace::{Continuation, EndReason, Strategy, Trace};
 
@@ -132,11 +132,10 @@ pub(super) fn extend_tree(
     let first_new_depth = task.map_or(0, Task::depth);
     let mut tasks = Vec::new();
     let mut add_task = |depth: usize, step: Step| {
-        let branch = states[depth].add_branch(step);
-        tasks.extend(branch.map(|branch| Task {
-            state: states[depth].clone(),
-            branch,
-        }));
+        if let Some(branch) = states[depth].add_branch(step) {
+            let state = states[depth].clone();
+            tasks.push(Task { state, branch });
+        }
     };
     // Add branches to the state where this schedule branched off, and to all later states. Earlier states got their
     // branches from earlier schedules. Only the second loop below can add more branches to those states.
@@ -181,27 +180,22 @@ fn build_states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
     }
     let mut sleep_sets = trace.sleep_sets.iter().cloned();
     for depth in states.len()..=trace.executed_steps.len() {
-        let parent = depth.checked_sub(1).map(|parent| {
-            (
-                states[parent].clone(),
-                trace.executed_steps[parent].effect.step,
-            )
+        let parent = depth.checked_sub(1).map(|parent_depth| {
+            let step = trace.executed_steps[parent_depth].effect.step;
+            (states[parent_depth].clone(), step)
         });
-        let to_branch = |executed_step: &ExecutedStep| Branch {
-            step: executed_step.effect.step,
-            effect: Some(executed_step.effect),
+        // The only branch so far is the step that this schedule took from the state.
+        let branches = match trace.executed_steps.get(depth) {
+            Some(next_step) => vec![Branch {
+                step: next_step.effect.step,
+                effect: Some(next_step.effect),
+            }],
+            None => Vec::new(),
         };
         states.push(Arc::new(State {
             parent,
             sleep_set: sleep_sets.next().unwrap_or_default(),
-            branches: Mutex::new(
-                trace
-                    .executed_steps
-                    .get(depth)
-                    .map(to_branch)
-                    .into_iter()
-                    .collect(),
-            ),
+            branches: Mutex::new(branches),
         }));
     }
     states

@@ -17,7 +17,7 @@ use rand::RngExt;
 use super::Replay;
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
-use crate::seed::Seed;
+use crate::seed::{ChaCha8Rng, Seed};
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::excerpt::Witnesses;
 use crate::simulation::explain::explanation_of;
@@ -48,6 +48,18 @@ const ATTACK_TRIALS_MAX: u64 = 300;
 /// trial that passes runs to its end, so a few trials would exhaust a multiple of its real cost. This is roughly the
 /// cost of a complete test with a few hundred requests.
 const ABORTED_RUN_COST_MIN: u64 = 1_000;
+
+/// A trial of a smaller attack sometimes also reduces a larger cluster to this many nodes.
+const SMALL_CLUSTER_NODES: usize = 3;
+
+/// The probability that a trial uses only `SMALL_CLUSTER_NODES` nodes, if the attack allows it.
+const SMALL_CLUSTER_PROBABILITY: f64 = 0.3;
+
+/// The shorter time limits to try, as fractions of the current limit.
+const TIME_LIMIT_FRACTIONS: [f64; 6] = [0.03, 0.06, 0.12, 0.25, 0.5, 0.75];
+
+/// The search tries only client counts below this bound.
+const CLIENT_COUNT_BOUND: usize = 12;
 
 /// The result of shrinking a run.
 #[derive(Debug)]
@@ -197,14 +209,17 @@ impl Search<'_> {
         let Some(attack) = self.best_summary.attack.clone() else {
             return;
         };
-        (0..TRIALS_WITHOUT_WORKLOAD_MAX).any(|variation| {
-            self.try_candidate(Reduction {
+        for variation in 0..TRIALS_WITHOUT_WORKLOAD_MAX {
+            let candidate = Reduction {
                 operations: Kept::Only(BTreeSet::new()),
                 moves: attack.all_moves(),
                 variation,
                 ..self.best_reduction.clone()
-            })
-        });
+            };
+            if self.try_candidate(candidate) {
+                return;
+            }
+        }
     }
 
     /// Shrinks the attack. First removes the workload's requests and the moves that come after the failure. Then tries
@@ -214,36 +229,30 @@ impl Search<'_> {
         let Some(attack) = self.best_summary.attack.clone() else {
             return;
         };
-        (0..2).any(|extra_rounds| {
-            self.try_candidate(Reduction {
+        for extra_rounds in [0, 1] {
+            let candidate = Reduction {
                 moves: attack.moves_through_failure_round(extra_rounds),
                 ..self.best_reduction.clone()
-            })
-        });
+            };
+            if self.try_candidate(candidate) {
+                break;
+            }
+        }
         if self.best_summary.decision_counts.operations > 0 {
             self.reduce_time();
         }
+        self.try_random_attacks();
+    }
+
+    /// Tries random subsets of the attack's moves, until the trials stop finding smaller runs.
+    fn try_random_attacks(&mut self) {
         let mut rng = Seed(self.best_summary.fingerprint).stream("smaller attacks");
         let mut misses = 0;
         for _ in 0..ATTACK_TRIALS_MAX {
             let Some(attack) = self.best_summary.attack.as_ref() else {
                 return;
             };
-            let mut candidate = Reduction {
-                moves: attack.sample_moves(&mut rng),
-                ..self.best_reduction.clone()
-            };
-            if rng.random() {
-                candidate.variation = self.trials;
-            }
-            if self.best_summary.nodes > 3
-                && !attack.needs_all_nodes
-                && !self.best_summary.has_fault_scripts
-                && rng.random_bool(0.3)
-            {
-                candidate.nodes = Some(3);
-                candidate.clients = Some(3 * (self.best_summary.clients / self.best_summary.nodes));
-            }
+            let candidate = self.sample_smaller_attack(attack, &mut rng);
             // Keep the candidate only if the whole run is smaller. Fewer moves do not guarantee a smaller run, because
             // different random numbers can lead to more requests.
             let size_before = self.best_summary.size();
@@ -256,6 +265,28 @@ impl Search<'_> {
                 return;
             }
         }
+    }
+
+    /// Samples a reduction with a subset of the attack's moves. The reduction may also vary the
+    /// nodes' random numbers, or have fewer nodes.
+    fn sample_smaller_attack(&self, attack: &RecordedAttack, rng: &mut ChaCha8Rng) -> Reduction {
+        let mut candidate = Reduction {
+            moves: attack.sample_moves(rng),
+            ..self.best_reduction.clone()
+        };
+        if rng.random() {
+            candidate.variation = self.trials;
+        }
+        let summary = &self.best_summary;
+        let can_remove_nodes = summary.nodes > SMALL_CLUSTER_NODES
+            && !attack.needs_all_nodes
+            && !summary.has_fault_scripts;
+        if can_remove_nodes && rng.random_bool(SMALL_CLUSTER_PROBABILITY) {
+            let clients_per_node = summary.clients / summary.nodes;
+            candidate.nodes = Some(SMALL_CLUSTER_NODES);
+            candidate.clients = Some(SMALL_CLUSTER_NODES * clients_per_node);
+        }
+        candidate
     }
 
     /// Replays `candidate`, and makes it the best reduction if the run [fails in the same way](is_same_failure) as the
@@ -302,14 +333,10 @@ impl Search<'_> {
     /// Tries [excerpts](crate::simulation::excerpt) of the run until an excerpt reproduces the failure. Returns whether
     /// such an excerpt was found. Does nothing if the witnesses have not changed since the previous call.
     fn reduce_to_excerpt(&mut self) -> bool {
-        if self
-            .last_tried_witnesses
-            .replace(self.best_summary.witnesses.clone())
-            .as_ref()
-            == Some(&self.best_summary.witnesses)
-        {
+        if self.last_tried_witnesses.as_ref() == Some(&self.best_summary.witnesses) {
             return false;
         }
+        self.last_tried_witnesses = Some(self.best_summary.witnesses.clone());
         let kept_indices = |selection: &Kept, count: u64| -> Vec<u64> {
             (0..count)
                 .filter(|index| selection.contains(*index))
@@ -343,12 +370,11 @@ impl Search<'_> {
     /// token*, which is the text form of a reduction.
     fn prune_pinned_operations(&mut self) {
         let mut candidate = self.best_reduction.clone();
-        let mut indices = 0..;
-        candidate.pinned.retain(|_| {
-            indices
-                .next()
-                .is_some_and(|index| self.best_reduction.operations.contains(index))
-        });
+        candidate.pinned = (0..)
+            .zip(candidate.pinned)
+            .filter(|(index, _)| self.best_reduction.operations.contains(*index))
+            .map(|(_, operation)| operation)
+            .collect();
         if !candidate.pinned.is_empty() {
             candidate.operations = Kept::All;
             self.try_candidate(candidate);
@@ -357,7 +383,7 @@ impl Search<'_> {
 
     fn reduce_time(&mut self) {
         let limit = self.best_summary.time_limit;
-        for fraction in [0.03, 0.06, 0.12, 0.25, 0.5, 0.75] {
+        for fraction in TIME_LIMIT_FRACTIONS {
             // The replay token stores whole milliseconds.
             let shorter_limit = Duration::from_millis(limit.mul_f64(fraction).as_millis() as u64);
             let candidate = Reduction {
@@ -371,15 +397,14 @@ impl Search<'_> {
     }
 
     fn reduce_nodes(&mut self) {
-        let min_nodes = match &self.best_summary {
-            // A test's custom fault scripts refer to nodes by index, so no node can be removed.
-            summary if summary.has_fault_scripts => usize::MAX,
-            // After a kill, a correct node may need a peer to recover its state.
-            summary if summary.has_kills => 2,
-            // A program that was written for a cluster may be stuck on one node for another reason.
-            summary if summary.has_stall => 2,
-            _ => 1,
-        };
+        // A test's custom fault scripts refer to nodes by index, so no node can be removed.
+        if self.best_summary.has_fault_scripts {
+            return;
+        }
+        // After a kill, a correct node may need a peer to recover its state. A program that was
+        // written for a cluster may be stuck on one node for another reason.
+        let needs_peer = self.best_summary.has_kills || self.best_summary.has_stall;
+        let min_nodes = if needs_peer { 2 } else { 1 };
         for count in min_nodes..self.best_summary.nodes {
             let candidate = Reduction {
                 nodes: Some(count),
@@ -392,7 +417,7 @@ impl Search<'_> {
     }
 
     fn reduce_clients(&mut self) {
-        for count in 1..self.best_summary.clients.min(12) {
+        for count in 1..self.best_summary.clients.min(CLIENT_COUNT_BOUND) {
             let candidate = Reduction {
                 clients: Some(count),
                 ..self.best_reduction.clone()
@@ -475,7 +500,9 @@ impl TrialSummary {
     fn of(run: &Run) -> TrialSummary {
         let settings = run.settings();
         let failures = run.failure_kinds();
-        let (mut fault_kinds, mut witnesses, mut attack) = Default::default();
+        let mut fault_kinds = BTreeSet::new();
+        let mut witnesses = Witnesses::default();
+        let mut attack = None;
         if !failures.is_empty() {
             let explanation = explanation_of(run);
             fault_kinds = explanation.faults(run.history());
