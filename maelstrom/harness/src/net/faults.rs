@@ -153,8 +153,10 @@ impl Faults {
 
     /// Returns whether the intervention suspends all faults at `now`, a time on the network's clock.
     pub(crate) fn are_suspended(&self, now: Duration) -> bool {
-        let at = now.saturating_sub(self.origin);
-        matches!(self.intervention, Some(Intervention::SuspendFaults(from, to)) if (from..=to).contains(&at))
+        let Some(Intervention::SuspendFaults(from, to)) = self.intervention else {
+            return false;
+        };
+        (from..=to).contains(&now.saturating_sub(self.origin))
     }
 
     /// Returns whether the intervention exempts a message from faults.
@@ -213,16 +215,10 @@ impl Faults {
             let mut blocked_senders = self.cuts.values().filter_map(|blocked| blocked.get(&to));
             !blocked_senders.any(|senders| senders.contains(&from))
         };
-        let reaches_all = |has_link: &dyn Fn(usize, usize) -> bool| {
-            let mut unreached: Vec<usize> = (1..node_count).collect();
-            let mut frontier = vec![0];
-            while let Some(node) = frontier.pop() {
-                frontier.extend(unreached.extract_if(.., |other| has_link(node, *other)));
-            }
-            unreached.is_empty()
-        };
         // All nodes reach each other if node 0 reaches all of them, and all of them reach node 0.
-        !(reaches_all(&is_open) && reaches_all(&|to, from| is_open(from, to)))
+        let is_connected = first_node_reaches_all(node_count, is_open)
+            && first_node_reaches_all(node_count, |to, from| is_open(from, to));
+        !is_connected
     }
 
     /// Returns whether any link fault is active.
@@ -293,6 +289,16 @@ impl Faults {
         }
         delays
     }
+}
+
+/// Returns whether there is a path from node 0 to every other node.
+fn first_node_reaches_all(node_count: usize, has_link: impl Fn(usize, usize) -> bool) -> bool {
+    let mut unreached: Vec<usize> = (1..node_count).collect();
+    let mut frontier = vec![0];
+    while let Some(node) = frontier.pop() {
+        frontier.extend(unreached.extract_if(.., |other| has_link(node, *other)));
+    }
+    unreached.is_empty()
 }
 
 /// A guard for a set of cut links. Dropping the guard restores the links.

@@ -119,10 +119,11 @@ impl InFlight {
     /// Drops a message. Returns false if it is not in flight.
     pub fn drop_message(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
-        let removed = messages.remove(number);
-        let was_in_flight = removed.is_some();
-        messages.dropped.extend(removed);
-        was_in_flight
+        let Some(message) = messages.remove(number) else {
+            return false;
+        };
+        messages.dropped.push(message);
+        true
     }
 
     /// Sets whether to hold back all messages that are sent from now on.
@@ -151,8 +152,11 @@ impl InFlight {
     /// those drops immediately.
     pub(super) fn next_due(&self) -> Option<Duration> {
         let messages = self.0.borrow();
-        let next = messages.due.first().map(|(due, _)| *due);
-        next.or((!messages.dropped.is_empty()).then_some(Duration::ZERO))
+        match messages.due.first() {
+            Some(&(due, _)) => Some(due),
+            None if messages.dropped.is_empty() => None,
+            None => Some(Duration::ZERO),
+        }
     }
 
     /// Removes the earliest message that is due by `now`. Returns its arrival time and the message.
@@ -175,7 +179,9 @@ impl Messages {
     fn insert(&mut self, due: Option<Duration>, message: Message) {
         let number = self.next_number;
         self.next_number += 1;
-        self.due.extend(due.map(|due| (due, number)));
+        if let Some(due) = due {
+            self.due.insert((due, number));
+        }
         let pending = PendingMessage { message, due };
         self.by_number.insert(number, pending);
     }
@@ -190,7 +196,9 @@ impl Messages {
         if let Some(previous_due) = previous_due {
             self.due.remove(&(previous_due, number));
         }
-        self.due.extend(due.map(|due| (due, number)));
+        if let Some(due) = due {
+            self.due.insert((due, number));
+        }
         true
     }
 

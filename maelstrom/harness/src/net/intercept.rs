@@ -23,7 +23,11 @@ impl Net {
 
     /// Returns the minimum latency that interception requires, which is zero while interception is off.
     pub(super) fn intercept_delay(&self) -> Duration {
-        INTERCEPT_DELAY * u32::from(self.is_intercepting)
+        if self.is_intercepting {
+            INTERCEPT_DELAY
+        } else {
+            Duration::ZERO
+        }
     }
 
     /// Drops the messages that `sender` has written to other servers, and that have not arrived.

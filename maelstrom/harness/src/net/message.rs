@@ -42,7 +42,8 @@ pub fn body_text(body: &Json) -> Body {
     let mut msg_id = None;
     let mut data = Vec::with_capacity(fields.len());
     for field in fields {
-        match field.0.as_str() {
+        let (name, _) = field;
+        match name.as_str() {
             "type" => kind = Some(field),
             "in_reply_to" => in_reply_to = Some(field),
             "msg_id" => msg_id = Some(field),
@@ -202,7 +203,9 @@ pub fn with_escapes(line: &str) -> Option<String> {
             has_control_chars = true;
             continue;
         }
-        in_string ^= c == '"' && !is_escaped;
+        if c == '"' && !is_escaped {
+            in_string = !in_string;
+        }
         is_escaped = in_string && c == '\\' && !is_escaped;
         text.push(c);
     }

@@ -303,25 +303,33 @@ impl Net {
         if let Some(log) = &mut self.journal.log {
             log.write_send(now, &message, operation);
         }
-        let latency = match traffic_kind {
+        let mut latency = self.sample_latency(traffic_kind);
+        let is_between_nodes =
+            src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
+        if is_between_nodes {
+            latency += self.extra_latency;
+        }
+        if is_between_nodes && self.faults.borrow().has_link_faults() {
+            self.enqueue_with_link_faults(now, latency, message);
+        } else {
+            self.enqueue(now, now + latency, message);
+        }
+        id
+    }
+
+    fn sample_latency(&mut self, traffic_kind: Traffic) -> Duration {
+        match traffic_kind {
             Traffic::Client => Duration::ZERO,
             Traffic::Server => self
                 .latency
                 .draw(&mut self.latency_rng)
                 .max(self.min_latency)
                 .max(self.intercept_delay()),
-        };
-        let is_between_nodes =
-            src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
-        let latency = if is_between_nodes {
-            latency + self.extra_latency
-        } else {
-            latency
-        };
-        if !is_between_nodes || !self.faults.borrow().has_link_faults() {
-            self.enqueue(now, now + latency, message);
-            return id;
         }
+    }
+
+    /// Enqueues a message between two nodes, which a link fault may lose, duplicate or delay.
+    fn enqueue_with_link_faults(&mut self, now: Duration, latency: Duration, message: Message) {
         let mut faults = self.faults.borrow_mut();
         let delays = faults.delivery_delays(now, &message, latency, &mut self.fault_rng);
         drop(faults);
@@ -334,7 +342,6 @@ impl Net {
         for delay in delays {
             self.enqueue(now, now + delay, message.clone());
         }
-        id
     }
 
     /// Sets a lower bound on the latency of messages between servers.
@@ -425,10 +432,10 @@ impl Net {
             }
             self.wakeups.pop();
             let pump = &mut self.endpoints[id.index()].pump;
-            match pump {
-                // Skip stale wakeups. A wakeup is stale if the node was killed while its pump was sleeping.
-                Pump::Sleeping(until, _) if *until == at => {}
-                _ => continue,
+            // A wakeup is stale if the node was killed while its pump was sleeping.
+            let is_stale = !matches!(pump, Pump::Sleeping(until, _) if *until == at);
+            if is_stale {
+                continue;
             }
             if let Pump::Sleeping(_, envelope) = std::mem::replace(pump, Pump::Ready) {
                 self.record_arrival(at, id, envelope.message);
