@@ -92,8 +92,11 @@ impl Calls {
     }
 
     fn pending(&mut self, client: EndpointId) -> &mut Call {
-        let entry = self.by_client.get_mut(&client);
-        &mut entry.expect("the client has a pending call").0
+        let (call, _) = self
+            .by_client
+            .get_mut(&client)
+            .expect("the client has a pending call");
+        call
     }
 
     fn set_deadline(&mut self, client: EndpointId, deadline: Duration) {
@@ -319,11 +322,14 @@ impl Runner<'_> {
 
     /// Returns whether an operation or a [request](Runner::request) is still waiting for a reply.
     pub fn has_pending_requests(&self) -> bool {
-        let mut calls = self.calls.by_client.values();
+        let is_request =
+            |purpose: &Purpose| matches!(purpose, Purpose::Operation(_) | Purpose::Request { .. });
         !self.threads.all_free()
-            || calls.any(|(_, purpose)| {
-                matches!(purpose, Purpose::Operation(_) | Purpose::Request { .. })
-            })
+            || self
+                .calls
+                .by_client
+                .values()
+                .any(|(_, purpose)| is_request(purpose))
     }
 
     /// Ends the call that has the earliest deadline, if that deadline has passed. Returns whether a call timed out.
@@ -469,13 +475,24 @@ impl Runner<'_> {
             Some(body) => CallOutcome::Reply(body),
             None => CallOutcome::Timeout,
         };
-        let node = call.node;
-        let is_reply = matches!(outcome, CallOutcome::Reply(_));
         if let CallOutcome::Reply(body) = &outcome
             && let Err(malformed) = self.check_reply(&call, &purpose, body)
         {
             self.reject_reply(&mut call, body, &malformed);
         }
+        self.handle_outcome(client, call, purpose, outcome)
+    }
+
+    /// Passes the outcome of a closed call to the part of the runner that made the call.
+    fn handle_outcome(
+        &mut self,
+        client: EndpointId,
+        mut call: Call,
+        purpose: Purpose,
+        outcome: CallOutcome,
+    ) -> Result<()> {
+        let node = call.node;
+        let is_reply = matches!(outcome, CallOutcome::Reply(_));
         match purpose {
             Purpose::Init => {
                 self.net.unregister(client);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 
 use super::calls::{Call, CallOutcome};
 use crate::check::Breach;
@@ -42,9 +42,10 @@ impl Symptoms {
     }
 
     pub fn record_delivery(&mut self, message: Message) {
-        self.since_output
-            .get_or_insert_with(|| (message.clone(), 0))
-            .1 += 1;
+        let (_, count) = self
+            .since_output
+            .get_or_insert_with(|| (message.clone(), 0));
+        *count += 1;
         self.last_delivered = Some(message);
     }
 
@@ -67,7 +68,9 @@ impl Symptoms {
         }
         let heading = "The last message that Eddy delivered to it".to_owned();
         quotes.insert(last.id, (heading, last.writer, &last.body));
-        if let Some((client, call)) = calls.first().filter(|(_, call)| call.message_id != last.id) {
+        if let Some((client, call)) = calls.first()
+            && call.message_id != last.id
+        {
             let count = counted(calls.len(), "client request");
             let heading = format!("It had not answered {count}. The first");
             quotes.insert(call.message_id, (heading, *client, &call.request));
@@ -95,45 +98,51 @@ impl Suspect<'_> {
         if let Some(text) = &call.broken_reply {
             bail!(Breach::new(WarningKind::UnusableReplies, text));
         }
-        match (outcome, &self.symptoms.breach) {
-            (CallOutcome::Reply(_), _) => Ok(()),
-            (CallOutcome::Error(code, text), _) => {
+        match outcome {
+            CallOutcome::Reply(_) => Ok(()),
+            CallOutcome::Error(code, text) => {
                 bail!("Node {name} refused {request_type} with error {code}: {text}")
             }
-            (CallOutcome::Timeout, Some(text)) => bail!(Breach::new(
-                WarningKind::UnusableReplies,
-                &format!("{text}. Its {request_type} request got no usable reply")
-            )),
-            (CallOutcome::Timeout, None) => {
-                let error = anyhow::Error::new(Hang {
-                    node: self.index,
-                    report: format!(
-                        "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
-                 \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
-                        self.describe_symptoms()
-                    ),
-                });
-                if request_type == "init" {
-                    Err(self.start_error(error))
-                } else {
-                    Err(error)
-                }
-            }
+            CallOutcome::Timeout => Err(self.timeout_error(request_type, reply_type)),
+        }
+    }
+
+    /// Returns the error for an `init` or setup request that has timed out.
+    fn timeout_error(&self, request_type: &str, reply_type: &str) -> anyhow::Error {
+        if let Some(breach) = &self.symptoms.breach {
+            let text = format!("{breach}. Its {request_type} request got no usable reply");
+            return anyhow!(Breach::new(WarningKind::UnusableReplies, &text));
+        }
+        let name = self.name;
+        let report = format!(
+            "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
+             \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
+            self.describe_symptoms()
+        );
+        let error = anyhow::Error::new(Hang {
+            node: self.index,
+            report,
+        });
+        if request_type == "init" {
+            self.start_error(error)
+        } else {
+            error
         }
     }
 
     /// Returns the error for a node that has exited or timed out before `init_ok`. Its build tool may have garbled the
     /// reply, or not have started the node.
     pub fn start_error(&self, error: anyhow::Error) -> anyhow::Error {
-        let doubt = match (&self.symptoms.tool_output, self.host.build_tool()) {
-            (Some(sentence), _) => sentence.clone(),
-            // A build takes no virtual time.
-            (None, Some(BuildTool { name, advice, .. }))
-                if error.is::<Hang>() && self.host.is_real_time() =>
-            {
-                format!("{name} may need more time than --init-timeout allows. {advice}")
-            }
-            (None, _) => return error,
+        // A build takes no virtual time.
+        let may_be_building = error.is::<Hang>() && self.host.is_real_time();
+        let doubt = if let Some(sentence) = &self.symptoms.tool_output {
+            sentence.clone()
+        } else if may_be_building
+            && let Some(BuildTool { name, advice, .. }) = self.host.build_tool()
+        {
+            format!("{name} may need more time than --init-timeout allows. {advice}")
+        } else {
+            return error;
         };
         anyhow::Error::new(Breach::by_build_tool(format!("{doubt}\n{error}")))
     }

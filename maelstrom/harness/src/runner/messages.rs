@@ -171,57 +171,73 @@ impl Runner<'_> {
                 return;
             }
         }
-        let writer = EndpointId::of_node(node);
-        // The recovery check closes a client after each request, which Maelstrom's clients would outlive.
-        let closed_client = |name| {
-            if self.net.is_history_over() {
-                self.net.id_of(name)
-            } else {
-                None
+        self.route(node, &parsed.src, &parsed.dest, parsed.body, line);
+    }
+
+    /// Sends the message on a node's `line`, or warns if its sender or its receiver is unknown.
+    fn route(&mut self, node: usize, src_name: &str, dest_name: &str, body: &str, line: &str) {
+        let resolved_src = self
+            .net
+            .resolve(src_name)
+            .or_else(|error| self.closed_recovery_client(src_name).ok_or(error));
+        let src = match resolved_src {
+            Ok(src) => src,
+            Err(SendError::Unknown(name) | SendError::Gone(name)) => {
+                let problem = format!("\"src\" is {name:?}, which is not a node of this test");
+                return self.warn_about_line(node, WarningKind::UnknownSource, &problem, line);
             }
         };
-        let src = self
-            .net
-            .resolve(&parsed.src)
-            .or_else(|error| closed_client(&parsed.src).ok_or(error));
-        let (kind, problem) = match (src, self.net.resolve(&parsed.dest)) {
-            (Ok(src), Ok(dest)) => {
+        match self.net.resolve(dest_name) {
+            Ok(dest) => {
+                let writer = EndpointId::of_node(node);
                 self.warn_if_before_init(node, dest, line);
                 self.note_if_relayed(writer, [src, dest]);
-                return self.send(None, writer, [src, dest], parsed.body.into());
+                self.send(None, writer, [src, dest], body.into());
             }
-            (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
-                WarningKind::UnknownSource,
-                format!("\"src\" is {name:?}, which is not a node of this test"),
-            ),
-            (_, Err(SendError::Unknown(name))) => (
-                WarningKind::UnknownDestination,
-                format!("\"dest\" is {name:?}, which does not exist in this test"),
-            ),
-            // The destination is a client that has been closed, for example after a timeout. Such late replies are
-            // common, so count the warning but do not print it.
-            (Ok(src), Err(SendError::Gone(name))) => {
-                if let Some(dest) = closed_client(&name) {
-                    // The record must show that the node did reply.
-                    let now = self.host.now();
-                    let body = parsed.body.into();
-                    self.net.send_as(None, now, writer, [src, dest], body);
-                }
-                self.observers.notify(Event::SentToGoneClient {
-                    client: &name,
-                    body: parsed.body,
-                });
-                let text = format!(
-                    "a message to {name}, which no longer exists: it got its reply, or timed out: {}",
-                    quote(line)
-                );
-                self.warnings
-                    .add(WarningKind::ReplyToGoneClient, Some(node), &text);
-                self.note_reply_to_gone_client(&name, parsed.body);
-                return;
+            Err(SendError::Unknown(name)) => {
+                let problem = format!("\"dest\" is {name:?}, which does not exist in this test");
+                self.warn_about_line(node, WarningKind::UnknownDestination, &problem, line);
             }
-        };
-        self.warn_about_line(node, kind, &problem, line);
+            Err(SendError::Gone(name)) => self.send_to_gone_client(node, src, &name, body, line),
+        }
+    }
+
+    /// Looks up a closed client, but only after the history. The recovery check closes a client
+    /// after each request, which Maelstrom's clients would outlive.
+    fn closed_recovery_client(&self, name: &str) -> Option<EndpointId> {
+        if self.net.is_history_over() {
+            self.net.id_of(name)
+        } else {
+            None
+        }
+    }
+
+    /// Handles a message to a client that has been closed, for example after a timeout. Such late
+    /// replies are common, so the warning is counted but not printed.
+    fn send_to_gone_client(
+        &mut self,
+        node: usize,
+        src: EndpointId,
+        client: &str,
+        body: &str,
+        line: &str,
+    ) {
+        if let Some(dest) = self.closed_recovery_client(client) {
+            // The record must show that the node did reply.
+            let now = self.host.now();
+            let writer = EndpointId::of_node(node);
+            self.net
+                .send_as(None, now, writer, [src, dest], body.into());
+        }
+        self.observers
+            .notify(Event::SentToGoneClient { client, body });
+        let text = format!(
+            "a message to {client}, which no longer exists: it got its reply, or timed out: {}",
+            quote(line)
+        );
+        self.warnings
+            .add(WarningKind::ReplyToGoneClient, Some(node), &text);
+        self.note_reply_to_gone_client(client, body);
     }
 
     /// Warns if a node passes a message on to another endpoint under the name of a client.
@@ -291,14 +307,13 @@ impl Runner<'_> {
         let count = self
             .warnings
             .add(kind, node, if may_be_headline { &sentence } else { text });
-        if count <= MAX_PRINTED_WARNINGS {
-            let suffix = match count {
-                MAX_PRINTED_WARNINGS => {
-                    format!("\n  (more {} are counted, not shown)", kind.label())
-                }
-                _ => String::new(),
-            };
-            self.show_warning(&format!("{sentence}{suffix}"));
+        if count < MAX_PRINTED_WARNINGS {
+            self.show_warning(&sentence);
+        } else if count == MAX_PRINTED_WARNINGS {
+            let label = kind.label();
+            self.show_warning(&format!(
+                "{sentence}\n  (more {label} are counted, not shown)"
+            ));
         }
         sentence
     }

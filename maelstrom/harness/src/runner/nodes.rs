@@ -53,7 +53,9 @@ impl Node {
     /// Returns whether the node's process gets a message that has arrived. Its first message is always `init`. One that
     /// arrives earlier was on its way to the previous process, and is lost with it.
     pub fn accepts(&mut self, message: &Message) -> bool {
-        self.awaits_init &= self.init_client != Some(message.src);
+        if self.init_client == Some(message.src) {
+            self.awaits_init = false;
+        }
         !self.awaits_init
     }
 }

@@ -37,10 +37,11 @@ impl<'r, 'a> Recorded<'r, 'a> {
         let Process::Client(process) = entry.process else {
             return;
         };
-        let node = runner.settings.node_of(process);
-        let Some(node) = node.and_then(|name| Some(runner.net.id_of(name)?.index())) else {
+        let name = runner.settings.node_of(process);
+        let Some(endpoint) = name.and_then(|name| runner.net.id_of(name)) else {
             return;
         };
+        let node = endpoint.index();
         if entry.kind == Kind::Invoke {
             runner.observers.notify(Event::Invoked {
                 node,

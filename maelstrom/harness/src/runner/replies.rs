@@ -51,7 +51,11 @@ impl Replies {
         match &call.broken_reply {
             Some(description) => {
                 tally.broken_count += 1;
-                if (tally.first_broken.as_ref()).is_none_or(|(first, _)| call.sent_at < *first) {
+                let is_earliest = tally
+                    .first_broken
+                    .as_ref()
+                    .is_none_or(|(first_sent_at, _)| call.sent_at < *first_sent_at);
+                if is_earliest {
                     tally.first_broken = Some((call.sent_at, description.clone()));
                 }
                 self.last_broken_at = Some(at);
@@ -65,8 +69,9 @@ impl Replies {
         self.by_request_type.values().all(|tally| tally.has_success)
     }
 
-    /// Returns a proof if a kind of request got broken replies and never succeeded. No fault excuses that, and neither
-    /// does a small number of requests, because a correct node sends no broken reply at all.
+    /// Returns a warning that proves a bug if a kind of request got broken replies and never
+    /// succeeded. No fault excuses that, and neither does a small number of requests, because a
+    /// correct node sends no broken reply at all.
     pub fn never_usable(&self) -> Option<Warning> {
         let (types, tallies): (Vec<String>, Vec<&Tally>) = self
             .by_request_type
@@ -75,18 +80,21 @@ impl Replies {
             .map(|(request_type, tally)| (request_type.clone(), tally))
             .unzip();
         let (_, example) = tallies.iter().flat_map(|tally| &tally.first_broken).min()?;
-        let types = list(types);
+        let type_list = list(types);
         let text = match tallies.iter().map(|tally| tally.requests).sum() {
-            1 => format!("{example}. That was the only {types} request"),
-            total => format!("{example}. None of the {total} {types} requests succeeded"),
+            1 => format!("{example}. That was the only {type_list} request"),
+            total => format!("{example}. None of the {total} {type_list} requests succeeded"),
         };
         Some(Warning::of_cluster(WarningKind::UnusableReplies, 1, text))
     }
 
-    /// Returns a proof if requests got only broken replies from `since` on. The caller has seen that the cluster did not
-    /// serve its clients in that period. The proof starts at the first such request of the run.
+    /// Returns a warning that proves a bug if requests got only broken replies from `since` on. The
+    /// caller has seen that the cluster did not serve its clients in that period. The warning cites
+    /// the first such request of the run.
     pub fn unusable_since(&self, since: Duration) -> Option<Warning> {
-        self.last_broken_at.filter(|at| *at >= since)?;
+        if self.last_broken_at.is_none_or(|at| at < since) {
+            return None;
+        }
         let tallies = self.by_request_type.values();
         let (onset, example) = tallies
             .clone()
