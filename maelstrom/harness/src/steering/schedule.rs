@@ -38,6 +38,7 @@ impl ScheduledCommand {
         // timestamps. With less precision, they would not replay exactly.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
+        // Insert `at` as the first field, after the opening brace of the command.
         format!("{{\"at\":{at},{}", &command[1..])
     }
 
@@ -143,18 +144,20 @@ impl Schedule {
     ///
     /// Returns an error with the line number if a line is not a valid command for that cluster.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
-        let lines = text
-            .lines()
-            .map(str::trim)
-            .enumerate()
-            .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-        let commands = lines.map(|(line_index, line)| {
-            let parsed = ScheduledCommand::parse(line);
-            parsed
-                .and_then(|parsed| parsed.command.validate(nodes).map(|()| parsed))
-                .map_err(|error| format!("line {}: {error}", line_index + 1))
-        });
-        Ok(Schedule::new(commands.collect::<Result<Vec<_>, _>>()?))
+        let mut commands = Vec::new();
+        for (line_index, line) in text.lines().map(str::trim).enumerate() {
+            if line.is_empty() || line.starts_with('#') {
+                continue;
+            }
+            let with_line_number = |error: String| format!("line {}: {error}", line_index + 1);
+            let scheduled = ScheduledCommand::parse(line).map_err(with_line_number)?;
+            scheduled
+                .command
+                .validate(nodes)
+                .map_err(with_line_number)?;
+            commands.push(scheduled);
+        }
+        Ok(Schedule::new(commands))
     }
 
     /// Checks that no command sets a traffic rate above `max`, and returns the schedule unchanged. The limit exists
@@ -164,16 +167,14 @@ impl Schedule {
     ///
     /// Returns an error that names the first rate above `max`.
     pub fn require_rates_up_to(self, max: f64) -> Result<Schedule, String> {
-        let excessive_rate = self
-            .commands
-            .iter()
-            .find_map(|scheduled| match scheduled.command {
-                Command::Traffic { rate } if rate > max => Some(rate),
-                _ => None,
-            });
-        excessive_rate.map_or(Ok(self), |rate| {
-            Err(format!("rate must be from 0 to {max}, not {rate:?}"))
-        })
+        for scheduled in &self.commands {
+            if let Command::Traffic { rate } = scheduled.command
+                && rate > max
+            {
+                return Err(format!("rate must be from 0 to {max}, not {rate:?}"));
+            }
+        }
+        Ok(self)
     }
 
     /// Returns the number of remaining commands.
@@ -189,8 +190,10 @@ impl Schedule {
 
 impl Steering for Schedule {
     fn next(&mut self, now: Duration) -> Option<IssuedCommand> {
-        let is_due = self.commands.front().is_some_and(|first| first.at <= now);
-        let scheduled = is_due.then(|| self.commands.pop_front()).flatten()?;
+        if self.next_at()? > now {
+            return None;
+        }
+        let scheduled = self.commands.pop_front()?;
         Some(IssuedCommand {
             command: scheduled.command,
             answer_to: None,
