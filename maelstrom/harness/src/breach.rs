@@ -1,8 +1,10 @@
-//! Output that breaks the protocol comes first.
+//! Makes a *breach*, node output that breaks the protocol, the headline of a failed run.
 //!
 //! A client cannot use such output, so its request fails or times out. The checkers, the audits and the recovery check
 //! then see a cluster that ignores requests or lacks values. This module decides for all workloads and phases which
 //! warning is the headline, and whether the run's other findings merely follow from it. It never changes a verdict.
+
+use std::collections::BTreeSet;
 
 use crate::check::silence::is_timeout;
 use crate::check::stats::NEVER_OK;
@@ -15,52 +17,48 @@ impl Results {
     /// Looks for a [`Breach`] among the warnings of the run.
     pub(crate) fn find_breach(&mut self, history: &History, warnings: &[Warning]) {
         let failures = self.workload_failures();
-        let of_kind = |kind| warnings.iter().filter(move |warning| warning.kind == kind);
-        // Values of the wrong type pass the schema of a set, and the right ones then seem to be lost.
-        let impossible_value = failures
-            .contains("lost")
-            .then_some(WarningKind::UnwrittenValue);
-        let mut kinds = impossible_value.into_iter().chain(WarningKind::BREACHES);
-        let Some(example) = kinds.find_map(|kind| of_kind(kind).next()) else {
+        let Some(example) = leading_breach(warnings, &failures) else {
             return;
         };
         let kind = example.kind;
-        let total: u64 = of_kind(kind).map(|warning| warning.count).sum();
+        let total: u64 = warnings
+            .iter()
+            .filter(|warning| warning.kind == kind)
+            .map(|warning| warning.count)
+            .sum();
         let mut text = example.first.clone();
         if total > 1 {
             text += &format!(". The run has {}", kind.counted(total));
         }
-
-        // An unusable reply only leaves the outcome of its operation unknown, and the checkers allow for that. It causes
-        // a finding only if something seems to be missing at the end, because the reply was to a final read.
-        let is_something_missing =
-            has_only_missing_values(&failures) || !self.workload().proves_anomaly();
-        let follows_from_breach = if !has_anomaly(&failures) || failures.contains("malformed-reply")
-        {
-            true
-        } else if Breach::OF_REPLIES.contains(&kind) {
-            let load_end = self.settings().time_limit;
-            is_something_missing && unanswered(history).any(|op| op.time >= load_end)
-        } else {
-            is_something_missing
-        };
-        // A few broken replies explain neither a stall nor the timeouts of many other requests. The recovery check
-        // reports a proof if such replies caused its stall.
-        let is_stall = |warning: &Warning| {
-            warning.kind.recovery_status() >= Some(RecoveryStatus::Stuck)
-                || warning.kind.leaves_doubt()
-        };
-        let is_main_problem = kind.proves_bug()
-            || 2 * total > unanswered(history).count() as u64 && !warnings.iter().any(is_stall);
-        let has_other_bug = proofs(warnings).any(|proof| {
-            proof.kind != kind
-                && !WarningKind::BREACHES.contains(&proof.kind)
-                && !Breach::CONSEQUENCES.contains(&proof.kind)
-        });
+        let explains_run = self.failures_follow_from(kind, &failures, history)
+            && is_main_problem(kind, total, history, warnings)
+            && !has_other_bug(kind, warnings);
         self.breach = Some(Breach {
-            explains_run: follows_from_breach && is_main_problem && !has_other_bug,
+            explains_run,
             ..Breach::new(kind, &text)
         });
+    }
+
+    /// Returns whether a breach of this kind can account for the workload's `failures`.
+    fn failures_follow_from(
+        &self,
+        kind: WarningKind,
+        failures: &BTreeSet<String>,
+        history: &History,
+    ) -> bool {
+        if !has_anomaly(failures) || failures.contains("malformed-reply") {
+            return true;
+        }
+        let is_something_missing =
+            has_only_missing_values(failures) || !self.workload().proves_anomaly();
+        if !Breach::OF_REPLIES.contains(&kind) {
+            return is_something_missing;
+        }
+        // An unusable reply only leaves the outcome of its operation unknown, and the checkers
+        // allow for that. It causes a finding only if something seems to be missing at the end,
+        // because the reply was to a final read.
+        let load_end = self.settings().time_limit;
+        is_something_missing && unanswered(history).any(|op| op.time >= load_end)
     }
 
     /// Makes `breach` the headline of a run that has been explained. If it explains the run, it replaces the diagnosis.
@@ -71,6 +69,41 @@ impl Results {
         }
         self.breach = Some(breach);
     }
+}
+
+/// Returns the first warning of the most important kind of breach.
+fn leading_breach<'a>(warnings: &'a [Warning], failures: &BTreeSet<String>) -> Option<&'a Warning> {
+    let first_of_kind = |kind: WarningKind| warnings.iter().find(|warning| warning.kind == kind);
+    // Values of the wrong type pass the schema of a set, and the right ones then seem to be lost.
+    if failures.contains("lost")
+        && let Some(warning) = first_of_kind(WarningKind::UnwrittenValue)
+    {
+        return Some(warning);
+    }
+    WarningKind::BREACHES.into_iter().find_map(first_of_kind)
+}
+
+/// Returns whether `count` breaches of this kind are the main problem of the run.
+fn is_main_problem(kind: WarningKind, count: u64, history: &History, warnings: &[Warning]) -> bool {
+    if kind.proves_bug() {
+        return true;
+    }
+    // A few broken replies explain neither a stall nor the timeouts of many other requests. The
+    // recovery check reports a proof if such replies caused its stall.
+    let explains_most_unanswered = 2 * count > unanswered(history).count() as u64;
+    let has_stall = warnings.iter().any(|warning| {
+        warning.kind.recovery_status() >= Some(RecoveryStatus::Stuck) || warning.kind.leaves_doubt()
+    });
+    explains_most_unanswered && !has_stall
+}
+
+/// Returns whether a warning proves a bug that is neither a breach nor the consequence of one.
+fn has_other_bug(kind: WarningKind, warnings: &[Warning]) -> bool {
+    proofs(warnings).any(|proof| {
+        proof.kind != kind
+            && !WarningKind::BREACHES.contains(&proof.kind)
+            && !Breach::CONSEQUENCES.contains(&proof.kind)
+    })
 }
 
 /// Returns the completions of the operations that got no usable reply.

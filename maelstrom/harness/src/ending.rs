@@ -196,11 +196,15 @@ impl Observations<'_> {
                 .iter()
                 .any(|warning| warning.kind.leaves_doubt());
         if bug.is_none() && has_only_missing_values(self.failures) {
-            match (self.is_swarm_run, self.has_warning(WarningKind::LateValues)) {
-                (true, _) if is_unobserved => return Ending::Unobserved,
-                (true, true) => return Ending::LateInSwarm,
-                (false, true) => return Ending::Late,
-                (_, false) => {}
+            if self.is_swarm_run && is_unobserved {
+                return Ending::Unobserved;
+            }
+            if self.has_warning(WarningKind::LateValues) {
+                return if self.is_swarm_run {
+                    Ending::LateInSwarm
+                } else {
+                    Ending::Late
+                };
             }
         }
         if has_anomaly(self.failures) {
@@ -209,16 +213,35 @@ impl Observations<'_> {
         if let Some(ending) = bug {
             return ending;
         }
+        self.ending_without_proof(is_unobserved)
+    }
+
+    /// Returns the ending of a run that has neither an anomaly nor a proven bug. `is_unobserved`
+    /// says whether the recovery check ended before it saw the cluster work or fail.
+    fn ending_without_proof(&self, is_unobserved: bool) -> Ending {
+        let is_valid = self.verdict == Verdict::Valid;
+        if self.has_warning(WarningKind::ScheduleMismatch) {
+            return Ending::ScheduleMismatch;
+        }
+        if !is_valid && !self.is_swarm_run && !self.is_valid_in_eddy {
+            return Ending::Unserved;
+        }
+        if is_unobserved {
+            return Ending::Unobserved;
+        }
+        if is_valid && self.has_denied_warnings {
+            return Ending::DeniedWarning;
+        }
+        if is_valid && self.has_warning(WarningKind::BuildToolOutput) {
+            return Ending::BuildTool;
+        }
+        if self.has_suspicion() {
+            return Ending::Unconfirmed;
+        }
+        if self.has_warning(WarningKind::NoAimedCrash) {
+            return Ending::UnservedInSwarm;
+        }
         match self.verdict {
-            _ if self.has_warning(WarningKind::ScheduleMismatch) => Ending::ScheduleMismatch,
-            Verdict::Invalid | Verdict::Unknown if !self.is_swarm_run && !self.is_valid_in_eddy => {
-                Ending::Unserved
-            }
-            _ if is_unobserved => Ending::Unobserved,
-            Verdict::Valid if self.has_denied_warnings => Ending::DeniedWarning,
-            Verdict::Valid if self.has_warning(WarningKind::BuildToolOutput) => Ending::BuildTool,
-            _ if self.has_suspicion() => Ending::Unconfirmed,
-            _ if self.has_warning(WarningKind::NoAimedCrash) => Ending::UnservedInSwarm,
             Verdict::Valid if self.recovery == RecoveryObservation::Worked => Ending::Worked,
             Verdict::Valid => Ending::ValidHistory,
             Verdict::Unknown if self.is_valid_in_eddy => Ending::CheckerCrash,
@@ -227,18 +250,16 @@ impl Observations<'_> {
     }
 
     fn proven_bug(&self) -> Option<Ending> {
-        let mut proofs = proofs(self.warnings);
         if self.has_warning(WarningKind::AbortedCheck) {
             Some(Ending::AbortedLater)
-        } else if proofs
-            .clone()
-            .any(|proof| proof.kind.recovery_status().is_some())
-        {
+        } else if proofs(self.warnings).any(|proof| proof.kind.recovery_status().is_some()) {
             Some(Ending::Stuck)
-        } else if proofs.next().is_some() {
+        } else if proofs(self.warnings).next().is_some() {
             Some(Ending::ProvenBug)
+        } else if self.recovery == RecoveryObservation::Failed {
+            Some(Ending::Stuck)
         } else {
-            (self.recovery == RecoveryObservation::Failed).then_some(Ending::Stuck)
+            None
         }
     }
 

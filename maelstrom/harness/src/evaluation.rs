@@ -202,9 +202,9 @@ impl RunTrace {
             stall: self.recovery.stall.as_ref(),
         };
         let lacks_progress = results.has_only_missing_values();
-        let is_open =
+        let is_cause_unsettled =
             lacks_progress || results.cause_name().is_none() || results.has_open_ended_cause();
-        if is_open && !results.is_interrupted() && !results.is_explained_by_breach() {
+        if is_cause_unsettled && !results.is_interrupted() && !results.is_explained_by_breach() {
             if let Some(messages) = &all_messages {
                 results.revise_anomaly(run, messages);
             }
@@ -227,8 +227,12 @@ impl RunTrace {
         let first_request = rows.find(|row| row.operation.is_some()).map(|row| row.id);
         // In a simulation, the startup may take no time, so the order of the messages decides.
         let lines = self.log.lines.iter().filter(|line| {
-            line.at_us > 0
-                || line.at_us == 0 && first_request.is_some_and(|id| id < line.next_message)
+            let follows_first_request = first_request.is_some_and(|id| id < line.next_message);
+            if line.at_us == 0 {
+                follows_first_request
+            } else {
+                line.at_us > 0
+            }
         });
         Log {
             lines: lines.cloned().collect(),
@@ -319,8 +323,8 @@ impl RunWriter<'_> {
         trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
         results: &mut Results,
     ) -> Vec<String> {
-        self.write_history_and_report_keeping_trace(trace, results)
-            .1
+        let (_, problems) = self.write_history_and_report_keeping_trace(trace, results);
+        problems
     }
 
     /// Like [`write_history_and_report`](Self::write_history_and_report), but also returns the trace.
@@ -356,15 +360,16 @@ impl RunWriter<'_> {
         results: &mut Results,
         pending_files: &[&str],
     ) -> Vec<String> {
-        self.draw_pages.map_or_else(Vec::new, |draw_pages| {
-            draw_pages(
-                self.directory.path(),
-                self.run,
-                trace,
-                Some(results),
-                pending_files,
-            )
-        })
+        let Some(draw_pages) = self.draw_pages else {
+            return Vec::new();
+        };
+        draw_pages(
+            self.directory.path(),
+            self.run,
+            trace,
+            Some(results),
+            pending_files,
+        )
     }
 
     /// Writes `results.edn` and `results.json`. They say whether the report was written, so write them after it.

@@ -10,7 +10,7 @@ use crate::observer::{Event, Observer};
 use crate::phases::{Outcome, Storm};
 use crate::stacks::{Focus, Stacks};
 use crate::trace::Symptom;
-use crate::warning::{WarningKind, format_seconds};
+use crate::warning::{Warning, WarningKind, format_seconds};
 
 /// The maximum number of nodes that are asked. It covers the largest cluster of Fly.io's challenges.
 const NODES_MAX: usize = 25;
@@ -45,55 +45,70 @@ impl Outcome {
             .failure
             .as_ref()
             .and_then(|failure| failure.downcast_ref::<Hang>());
-        let stall = self.recovery_record.stall.as_ref();
-        let failing = stall.filter(|stall| stall.symptom == Symptom::FailedRequests);
-        let warnings_about = |node: usize| {
-            self.warnings
-                .iter()
-                .filter(move |warning| warning.node.as_ref() == Some(&node_names[node]))
-        };
-        let owing = &self.journal.nodes_owing_replies;
-        let mut nodes = match hang {
-            // The run stopped at an arbitrary moment for the other nodes, which may not even have started.
+        let nodes = match hang {
+            // The run stopped at an arbitrary moment for the other nodes, which may not even have
+            // started.
             Some(hang) => vec![hang.node],
-            None => (0..node_names.len()).collect(),
+            None => self.most_suspect_nodes(node_names),
         };
-        nodes.sort_by_cached_key(|&node| {
-            let is_suspect = stall.is_some_and(|stall| stall.nodes.contains(&node_names[node]))
-                || warnings_about(node).next().is_some();
-            (
-                owing
-                    .iter()
-                    .position(|&owing_node| owing_node == node)
-                    .unwrap_or(usize::MAX),
-                !is_suspect,
-            )
-        });
-        nodes.truncate(NODES_MAX);
-
         let dumps = host.dump_stacks(&nodes);
-        let has_failed_requests = failing.is_some()
-            || self
-                .warnings
-                .iter()
-                .any(|warning| warning.kind == WarningKind::UnansweredRequest);
-        let needs_note = hang.is_some()
-            || has_failed_requests && dumps.first().is_some_and(|(node, _)| owing.contains(node));
-        let dumps = dumps.into_iter().map(|(node, mut dump)| {
-            dump.is_bystander =
-                failing.is_some_and(|stall| !stall.nodes.contains(&node_names[node]));
-            dump.is_stuck = self.failure.is_some()
-                || owing.contains(&node)
-                || warnings_about(node).any(|warning| WAITING_WARNINGS.contains(&warning.kind));
+
+        let stall = self.recovery_record.stall.as_ref();
+        let request_stall = stall.filter(|stall| stall.symptom == Symptom::FailedRequests);
+        let owing = &self.journal.nodes_owing_replies;
+        let first_node_owes_reply = dumps.first().is_some_and(|(node, _)| owing.contains(node));
+        let explains_failed_requests = self.has_failed_requests() && first_node_owes_reply;
+
+        let mut named_dumps = Vec::new();
+        for (node, mut dump) in dumps {
+            let name = &node_names[node];
+            let is_waiting = self
+                .warnings_about(name)
+                .any(|warning| WAITING_WARNINGS.contains(&warning.kind));
+            dump.is_bystander = request_stall.is_some_and(|stall| !stall.nodes.contains(name));
+            dump.is_stuck = self.failure.is_some() || owing.contains(&node) || is_waiting;
             dump.exception = host.latest_exception(node);
-            (node_names[node].clone(), dump)
-        });
-        let stacks = Stacks::summarize(dumps.collect(), focus);
-        if needs_note {
+            named_dumps.push((name.clone(), dump));
+        }
+        let stacks = Stacks::summarize(named_dumps, focus);
+        if hang.is_some() || explains_failed_requests {
             stacks
         } else {
             stacks.without_note()
         }
+    }
+
+    /// Returns up to `NODES_MAX` nodes. Those that owe a reply come first, followed by those that a
+    /// stall or a warning names.
+    fn most_suspect_nodes(&self, node_names: &[String]) -> Vec<usize> {
+        let stall = self.recovery_record.stall.as_ref();
+        let owing = &self.journal.nodes_owing_replies;
+        let mut nodes: Vec<usize> = (0..node_names.len()).collect();
+        nodes.sort_by_cached_key(|&node| {
+            let name = &node_names[node];
+            let owing_position = owing.iter().position(|&owing_node| owing_node == node);
+            let is_suspect = stall.is_some_and(|stall| stall.nodes.contains(name))
+                || self.warnings_about(name).next().is_some();
+            (owing_position.unwrap_or(usize::MAX), !is_suspect)
+        });
+        nodes.truncate(NODES_MAX);
+        nodes
+    }
+
+    fn warnings_about(&self, node: &str) -> impl Iterator<Item = &Warning> {
+        self.warnings
+            .iter()
+            .filter(move |warning| warning.node.as_deref() == Some(node))
+    }
+
+    /// Returns whether requests failed during a stall, or were never answered.
+    fn has_failed_requests(&self) -> bool {
+        let stall = self.recovery_record.stall.as_ref();
+        stall.is_some_and(|stall| stall.symptom == Symptom::FailedRequests)
+            || self
+                .warnings
+                .iter()
+                .any(|warning| warning.kind == WarningKind::UnansweredRequest)
     }
 
     /// Returns what the stacks could explain, or `None` if there is no reason to ask for them.
@@ -104,24 +119,21 @@ impl Outcome {
                 failure.is::<Hang>() || failure.is::<Storm>() || failure.is::<TooManyMessages>();
             return is_alive.then_some(Focus::AnyWait);
         }
-        let results = results
-            .filter(|results| !results.is_interrupted() && !results.is_explained_by_breach())?;
-        let kinds: Vec<WarningKind> = self.warnings.iter().map(|warning| warning.kind).collect();
+        let results = results?;
+        if results.is_interrupted() || results.is_explained_by_breach() {
+            return None;
+        }
         let has_failed = Ending::of(results, &self.warnings).conclusion() == Conclusion::Failed;
         let failures = results.failures();
-        let is_waiting = kinds.iter().any(|kind| WAITING_WARNINGS.contains(kind))
-            || results.verdict() != Verdict::Valid && !has_anomaly(&failures);
-        let symptom = self
-            .recovery_record
-            .stall
-            .as_ref()
-            .map(|stall| stall.symptom);
-        if symptom == Some(Symptom::FailedRequests)
-            || kinds.contains(&WarningKind::UnansweredRequest)
-            || has_failed && is_waiting
-        {
+        let has_waiting_warning = self
+            .warnings
+            .iter()
+            .any(|warning| WAITING_WARNINGS.contains(&warning.kind));
+        let lacks_successes = results.verdict() != Verdict::Valid && !has_anomaly(&failures);
+        let has_failed_by_waiting = has_failed && (has_waiting_warning || lacks_successes);
+        if self.has_failed_requests() || has_failed_by_waiting {
             Some(Focus::AnyWait)
-        } else if symptom.is_some() || has_only_missing_values(&failures) {
+        } else if self.recovery_record.stall.is_some() || has_only_missing_values(&failures) {
             Some(Focus::MissingValues)
         } else {
             has_failed.then_some(Focus::Blockage)
@@ -142,10 +154,12 @@ impl TimeoutWatch {
     /// Returns a watch if the explained `results` have timeouts that the `stacks` from the end of
     /// the run do not explain.
     pub fn new(results: &Results, stacks: &Stacks) -> Option<TimeoutWatch> {
-        let is_wanted = results.timeout_diagnosis().is_some()
-            || results.timeouts_beside_failure().is_some()
-                && results.stack_lines(stacks).is_empty();
-        is_wanted.then_some(TimeoutWatch {
+        let has_unexplained_timeouts =
+            results.timeouts_beside_failure().is_some() && results.stack_lines(stacks).is_empty();
+        if results.timeout_diagnosis().is_none() && !has_unexplained_timeouts {
+            return None;
+        }
+        Some(TimeoutWatch {
             expected_at: results.timeouts()?.at,
             timeout: None,
             is_overdue: false,
@@ -156,6 +170,7 @@ impl TimeoutWatch {
     pub fn ask_for_stacks(&self, host: &mut dyn Host, node_names: &[String]) -> Option<Stacks> {
         let (awaited, at) = self.timeout?;
         let mut nodes: Vec<usize> = (0..node_names.len()).collect();
+        // Move the awaited node to the front.
         nodes.sort_by_key(|&node| node != awaited);
         nodes.truncate(NODES_MAX);
         let dumps = host
@@ -223,12 +238,12 @@ impl Results {
     /// has stopped.
     #[doc(hidden)]
     pub fn stack_lines(&self, stacks: &Stacks) -> Vec<String> {
-        let has_stopped = self.has_ignored_peer
-            || matches!(
-                self.cause_name(),
-                Some("silent-link" | "repeats-without-progress")
-            )
-            || !self.facts.is_empty() && !stacks.has_only_idle_calls();
+        let has_stall_cause = matches!(
+            self.cause_name(),
+            Some("silent-link" | "repeats-without-progress")
+        );
+        let has_facts_and_busy_calls = !self.facts.is_empty() && !stacks.has_only_idle_calls();
+        let has_stopped = self.has_ignored_peer || has_stall_cause || has_facts_and_busy_calls;
         if stacks.looks_idle && !has_stopped {
             Vec::new()
         } else {

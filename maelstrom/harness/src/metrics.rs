@@ -125,7 +125,9 @@ impl Metrics {
         let mut values = BTreeMap::new();
         let number_at = |path: &str| value_at(results, path).and_then(Value::as_number);
         let mut set_metric = |metric, value: Option<f64>| {
-            values.extend(value.map(|value| (metric, value)));
+            if let Some(value) = value {
+                values.insert(metric, value);
+            }
         };
         set_metric(Metric::Ok, number_at("availability ok-fraction"));
         set_metric(Metric::MsgsPerOp, number_at("net servers msgs-per-op"));
@@ -152,10 +154,10 @@ impl Metrics {
         let workload_results = results.get("workload").and_then(Value::as_map);
         for (key, value) in workload_results.into_iter().flatten() {
             // Only keys that contain a hyphen can be workload-specific metrics; see `Metric::try_from`.
-            let name = key.as_keyword().filter(|name| name.contains('-'));
-            let Some(metric) = name.map(|name| Metric::Workload(name.to_owned())) else {
+            let Some(name) = key.as_keyword().filter(|name| name.contains('-')) else {
                 continue;
             };
+            let metric = Metric::Workload(name.to_owned());
             if let Some(value) = value.as_number() {
                 values.insert(metric, value);
             } else if value.is_nil() {

@@ -4,6 +4,15 @@ use std::fmt::{self, Display, Write};
 
 const INFALLIBLE: &str = "writing to a string cannot fail";
 
+/// The length of an arrow's triangular tip, in pixels.
+const ARROW_TIP_LENGTH: f64 = 13.0;
+
+/// Half the width of an arrow's tip, in pixels.
+const ARROW_TIP_HALF_WIDTH: f64 = 5.5;
+
+/// An arrow's line ends this many pixels before the point of the tip.
+const ARROW_LINE_INSET: f64 = 10.0;
+
 /// An SVG document under construction.
 pub struct Svg {
     out: String,
@@ -43,22 +52,27 @@ impl Svg {
 
     /// Adds a straight line.
     pub fn line(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
+        let (x1, y1) = from;
+        let (x2, y2) = to;
         self.element("line")
             .with("class", class)
-            .with("x1", px(from.0))
-            .with("y1", px(from.1))
-            .with("x2", px(to.0))
-            .with("y2", px(to.1))
+            .with("x1", px(x1))
+            .with("y1", px(y1))
+            .with("x2", px(x2))
+            .with("y2", px(y2))
             .empty();
     }
 
     /// Opens a rectangle element with opposite corners at `from` and `to`.
     pub fn rect(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) -> Element<'_> {
-        let rect = self.element("rect").with("class", class);
-        rect.with("x", px(from.0.min(to.0)))
-            .with("y", px(from.1.min(to.1)))
-            .with("width", px((to.0 - from.0).abs()))
-            .with("height", px((to.1 - from.1).abs()))
+        let (x1, y1) = from;
+        let (x2, y2) = to;
+        self.element("rect")
+            .with("class", class)
+            .with("x", px(x1.min(x2)))
+            .with("y", px(y1.min(y2)))
+            .with("width", px((x2 - x1).abs()))
+            .with("height", px((y2 - y1).abs()))
     }
 
     /// Adds a rectangle with rounded corners.
@@ -68,29 +82,31 @@ impl Svg {
 
     /// Adds a circle.
     pub fn circle(&mut self, class: &str, center: (f64, f64), radius: f64) {
+        let (x, y) = center;
         self.element("circle")
             .with("class", class)
-            .with("cx", px(center.0))
-            .with("cy", px(center.1))
+            .with("cx", px(x))
+            .with("cy", px(y))
             .with("r", px(radius))
             .empty();
     }
 
     /// Adds an arrow. The line has the CSS class `class`, and the tip has the class `{class}-tip`.
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
-        let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
-        let direction_x = (to.0 - from.0) / length;
-        let direction_y = (to.1 - from.1) / length;
+        let (from_x, from_y) = from;
+        let (to_x, to_y) = to;
+        let length = (to_x - from_x).hypot(to_y - from_y).max(1.0);
+        let direction_x = (to_x - from_x) / length;
+        let direction_y = (to_y - from_y) / length;
         let point_behind_tip = |back_offset: f64, side_offset: f64| {
-            let (x, y) = (
-                to.0 - direction_x * back_offset - direction_y * side_offset,
-                to.1 - direction_y * back_offset + direction_x * side_offset,
-            );
+            let x = to_x - direction_x * back_offset - direction_y * side_offset;
+            let y = to_y - direction_y * back_offset + direction_x * side_offset;
             (px(x), px(y))
         };
-        self.line(class, from, point_behind_tip(10.0, 0.0));
-        let [(ax, ay), (bx, by)] = [point_behind_tip(13.0, 5.5), point_behind_tip(13.0, -5.5)];
-        let tip = format!("M{} {}L{ax} {ay}L{bx} {by}z", px(to.0), px(to.1));
+        self.line(class, from, point_behind_tip(ARROW_LINE_INSET, 0.0));
+        let (ax, ay) = point_behind_tip(ARROW_TIP_LENGTH, ARROW_TIP_HALF_WIDTH);
+        let (bx, by) = point_behind_tip(ARROW_TIP_LENGTH, -ARROW_TIP_HALF_WIDTH);
+        let tip = format!("M{} {}L{ax} {ay}L{bx} {by}z", px(to_x), px(to_y));
         self.element("path")
             .with("class", format_args!("{class}-tip"))
             .with("d", tip)
@@ -99,10 +115,11 @@ impl Svg {
 
     /// Adds text at `position`. The CSS class determines how the text is aligned to that position.
     pub fn text(&mut self, class: &str, position: (f64, f64), text: &str) {
+        let (x, y) = position;
         self.element("text")
             .with("class", class)
-            .with("x", px(position.0))
-            .with("y", px(position.1))
+            .with("x", px(x))
+            .with("y", px(y))
             .close_with_text(text);
     }
 

@@ -5,10 +5,13 @@ use serde_json::Value as Json;
 /// Joins items into a list such as `1, 2 and 3`.
 pub fn list(items: impl IntoIterator<Item = String>) -> String {
     let mut items: Vec<String> = items.into_iter().collect();
-    match (items.pop(), items.is_empty()) {
-        (Some(last), true) => last,
-        (Some(last), false) => format!("{} and {last}", items.join(", ")),
-        (None, _) => String::new(),
+    let Some(last) = items.pop() else {
+        return String::new();
+    };
+    if items.is_empty() {
+        last
+    } else {
+        format!("{} and {last}", items.join(", "))
     }
 }
 
@@ -56,13 +59,17 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
 pub(crate) fn shortened_body(text: &str, max_chars: usize) -> String {
     const VALUE_CHARS_MIN: usize = 12;
     let is_long = text.chars().nth(max_chars).is_some();
-    let Some(Ok(Json::Object(fields))) = is_long.then(|| text.parse()) else {
+    if !is_long {
+        return text.to_owned();
+    }
+    let Ok(Json::Object(fields)) = text.parse() else {
         return shortened(text, max_chars);
     };
     let mut fields: Vec<_> = fields
         .into_iter()
         .map(|(name, value)| (name, value.to_string()))
         .collect();
+    // Move `type` to the front.
     fields.sort_by_key(|(name, _)| name != "type");
     let outline = |value_chars: usize| {
         let parts = fields.iter().map(|(name, value)| {
@@ -75,8 +82,10 @@ pub(crate) fn shortened_body(text: &str, max_chars: usize) -> String {
         });
         format!("{{{}}}", Vec::from_iter(parts).join(","))
     };
-    let mut outlines = (VALUE_CHARS_MIN..max_chars).rev().map(outline);
-    outlines
+    // Use the largest limit per value with which the body fits.
+    (VALUE_CHARS_MIN..max_chars)
+        .rev()
+        .map(outline)
         .find(|text| text.chars().count() <= max_chars)
         .unwrap_or_else(|| shortened(&outline(VALUE_CHARS_MIN), max_chars))
 }
@@ -87,13 +96,20 @@ pub(crate) fn log_line_kind(line: &str) -> Option<String> {
     let is_statement = !line.starts_with([' ', '\t'])
         && line.contains(char::is_alphanumeric)
         && !is_message_echo(line);
+    if !is_statement {
+        return None;
+    }
+    let mut letters = String::new();
     let mut depth = 0;
-    let letters = line.chars().filter(|&character| {
-        depth +=
-            i32::from(matches!(character, '[' | '{')) - i32::from(matches!(character, ']' | '}'));
-        depth == 0 && character.is_alphabetic()
-    });
-    is_statement.then(|| letters.collect())
+    for character in line.chars() {
+        match character {
+            '[' | '{' => depth += 1,
+            ']' | '}' => depth -= 1,
+            _ if depth == 0 && character.is_alphabetic() => letters.push(character),
+            _ => {}
+        }
+    }
+    Some(letters)
 }
 
 /// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's client libraries log
