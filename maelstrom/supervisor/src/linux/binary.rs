@@ -24,7 +24,8 @@ impl Binary {
     /// Returns the address and the contents of a section.
     pub fn section(&mut self, name: &str) -> Option<(u64, &[u8])> {
         let header = *self.0.section_header_by_name(name).ok()??;
-        Some((header.sh_addr, self.0.section_data(&header).ok()?.0))
+        let (contents, _compression) = self.0.section_data(&header).ok()?;
+        Some((header.sh_addr, contents))
     }
 
     /// Returns the file offset that corresponds to `address`.

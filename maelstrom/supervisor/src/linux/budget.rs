@@ -64,9 +64,7 @@ impl Budget {
 impl Guest {
     /// Returns an error if the guest has exceeded its CPU budget for the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
-        // `outputs[0]` is stdout.
-        let has_finished_startup =
-            self.budget.is_in_startup && !self.streams.outputs[0].bytes.is_empty();
+        let has_finished_startup = self.budget.is_in_startup && self.streams.has_buffered_stdout();
         if has_finished_startup || self.clock.now() >= self.budget.end {
             self.budget = Budget::new(self.clock.now(), self.shared.max_cpu_time);
         }
@@ -91,7 +89,8 @@ impl Guest {
             .values()
             .filter(|process| process.status.is_none())
             // `leader` is the process's main thread, whose ID is also the process ID.
-            .filter_map(|process| cpu_time(&Path::new("/proc").join(process.leader.0.to_string())))
+            .map(|process| Path::new("/proc").join(process.leader.real_id().to_string()))
+            .filter_map(|proc_dir| cpu_time(&proc_dir))
             .sum()
     }
 }

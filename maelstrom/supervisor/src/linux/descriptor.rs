@@ -10,6 +10,10 @@ use rustix::process::PidfdGetfdFlags;
 
 use super::kernel::spawn;
 
+// The device numbers of `/dev/random` and `/dev/urandom`.
+const RANDOM_DEVICE_MAJOR: u32 = 1;
+const RANDOM_DEVICE_MINORS: [u32; 2] = [8, 9];
+
 /// A duplicate of a guest's file descriptor. The duplicate and the original share their file position and status flags.
 pub struct Descriptor {
     file: OwnedFd,
@@ -59,10 +63,8 @@ impl Descriptor {
     pub fn is_random_device(&self) -> bool {
         let device = self.stat.st_rdev;
         self.file_type() == FileType::CharacterDevice
-            && matches!(
-                (rustix::fs::major(device), rustix::fs::minor(device)),
-                (1, 8 | 9)
-            )
+            && rustix::fs::major(device) == RANDOM_DEVICE_MAJOR
+            && RANDOM_DEVICE_MINORS.contains(&rustix::fs::minor(device))
     }
 
     pub fn is_blocking(&self) -> io::Result<bool> {

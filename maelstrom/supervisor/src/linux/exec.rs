@@ -25,6 +25,9 @@ use super::{denied_error, system_error, unsupported_error};
 /// the `rdseed` instruction, which the supervisor cannot trap.
 const RANDOM_DEVICE_SYMBOL: &str = "_ZNSt13random_device9_M_getvalEv";
 
+/// The size of a pointer, in bytes.
+const WORD_SIZE: u64 = 8;
+
 /// Returns a `/proc` path through which a guest can open `file`, one of the supervisor's open files.
 pub fn path_for_guest(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
@@ -34,39 +37,20 @@ impl Guest {
     /// Sets up virtual clocks and seeded random numbers for a new program. The program must be stopped before its first
     /// instruction.
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
-        // Inject system calls that map the supervisor's shared memory into the program. That memory holds the virtual
-        // clocks, and replacements for the vDSO functions (such as `clock_gettime`).
-        let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
-        // Store the path below the stack pointer, where the stack is still unused.
         let stack_pointer = injector.saved_registers.stack_pointer();
-        let path_address = stack_pointer - 256;
-        tracee.write(path_address, path.as_bytes())?;
-        let fd = injector
-            .call(
-                Sysno::openat,
-                &[libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64],
-            )?
-            .map_err(system_error("share its clock through /proc"))?;
-        tracee.write(path_address, &vec![0; path.len()])?;
-        let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
-        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
-        let size = memory::SIZE as u64;
-        injector
-            .call(
-                Sysno::mmap,
-                &[SHARED_ADDRESS, size, protection, flags, fd, 0],
-            )?
-            .map_err(system_error("map its clock into the program"))?;
-        injector.call(Sysno::close, &[fd])??;
+        injector.map_shared_memory(self.clock.memory.file())?;
         // Let a debugger that this process starts attach after `release`. The call fails on a kernel without Yama, which
         // needs no such permission.
         let permission = [libc::PR_SET_PTRACER as u64, std::process::id().into()];
         let _ = injector.call(Sysno::prctl, &permission)?;
         injector.finish()?;
+        self.patch_auxiliary_vector(tracee, stack_pointer)
+    }
 
-        // Walk the auxiliary vector. Replace the kernel's random bytes with seeded ones, hide the CPU features that
-        // cannot be simulated, and redirect the vDSO.
+    /// Replaces the kernel's random bytes with seeded ones, hides the CPU features that cannot be
+    /// simulated, and redirects the vDSO.
+    fn patch_auxiliary_vector(&mut self, tracee: Tracee, stack_pointer: u64) -> Result<(), Abort> {
         let mut entry_address = auxiliary_vector_address(tracee, stack_pointer)?;
         loop {
             let [key, value] = tracee.read_words(entry_address)?;
@@ -82,7 +66,7 @@ impl Guest {
                 libc::AT_SYSINFO_EHDR => redirect_vdso(tracee, value)?,
                 _ => {}
             }
-            entry_address += 16;
+            entry_address += 2 * WORD_SIZE;
         }
     }
 
@@ -119,7 +103,7 @@ impl Guest {
         if flags as i32 & libc::MAP_ANONYMOUS != 0 {
             return Ok(Transition::PROCEED);
         }
-        let fd_path = format!("/proc/{}/fd/{}", tracee.0, fd as i32);
+        let fd_path = format!("/proc/{}/fd/{}", tracee.real_id(), fd as i32);
         let is_libstdcxx = std::fs::read_link(&fd_path)
             .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"));
         if !is_libstdcxx {
@@ -143,11 +127,11 @@ impl Guest {
 /// null-terminated arrays `argv` and `envp`.
 fn auxiliary_vector_address(tracee: Tracee, stack_pointer: u64) -> io::Result<u64> {
     let [argc] = tracee.read_words(stack_pointer)?;
-    let mut address = stack_pointer + 8 * (argc + 2);
+    let mut address = stack_pointer + WORD_SIZE * (argc + 2);
     while tracee.read_words(address)? != [0] {
-        address += 8;
+        address += WORD_SIZE;
     }
-    Ok(address + 8)
+    Ok(address + WORD_SIZE)
 }
 
 /// Returns the file offset of the exported function `name` in the shared library at `path`.
@@ -202,7 +186,7 @@ struct Injector {
 impl Injector {
     fn new(tracee: Tracee) -> Result<Injector, Abort> {
         let mut elf_header = [0; 5];
-        File::open(format!("/proc/{}/exe", tracee.0))?.read_exact_at(&mut elf_header, 0)?;
+        File::open(format!("/proc/{}/exe", tracee.real_id()))?.read_exact_at(&mut elf_header, 0)?;
         if elf_header[elf::abi::EI_CLASS] != elf::abi::ELFCLASS64 {
             return Err(unsupported_error("32-bit code").into());
         }
@@ -234,6 +218,29 @@ impl Injector {
         }
         let result = self.tracee.registers()?.result();
         Ok(u64::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32)))
+    }
+
+    /// Maps the supervisor's shared memory into the program. That memory holds the virtual clocks,
+    /// and replacements for the vDSO functions (such as `clock_gettime`).
+    fn map_shared_memory(&mut self, file: &File) -> Result<(), Abort> {
+        let path = path_for_guest(file) + "\0";
+        // Store the path below the stack pointer, where the stack is still unused.
+        let path_address = self.saved_registers.stack_pointer() - 256;
+        self.tracee.write(path_address, path.as_bytes())?;
+        let open_arguments = [libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64];
+        let fd = self
+            .call(Sysno::openat, &open_arguments)?
+            .map_err(system_error("share its clock through /proc"))?;
+        self.tracee.write(path_address, &vec![0; path.len()])?;
+
+        let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        let size = memory::SIZE as u64;
+        let mmap_arguments = [SHARED_ADDRESS, size, protection, flags, fd, 0];
+        self.call(Sysno::mmap, &mmap_arguments)?
+            .map_err(system_error("map its clock into the program"))?;
+        self.call(Sysno::close, &[fd])??;
+        Ok(())
     }
 
     /// Restores the thread's code and registers, and sends the deferred signals.

@@ -210,11 +210,11 @@ impl Guest {
     }
 
     pub fn take_stdout(&mut self) -> Vec<u8> {
-        self.streams.outputs[0].take()
+        self.streams.take_stdout()
     }
 
     pub fn take_stderr(&mut self) -> Vec<u8> {
-        self.streams.outputs[1].take()
+        self.streams.take_stderr()
     }
 
     pub fn exit_status(&self) -> Option<ExitStatus> {
@@ -238,15 +238,14 @@ impl Guest {
         self.processes
             .values()
             .filter(|process| process.status.is_none())
-            .map(|process| process.leader.0)
+            .map(|process| process.leader.real_id())
             .collect()
     }
 
     pub fn signal(&mut self, process_id: i32, signal: i32) {
-        let receiver = self
-            .processes
-            .iter()
-            .find(|(_, process)| process.leader.0 == process_id && process.status.is_none());
+        let receiver = self.processes.iter().find(|(_, process)| {
+            process.leader.real_id() == process_id && process.status.is_none()
+        });
         if let Some((&id, process)) = receiver
             && process.leader.signal_process(signal).is_ok()
         {
@@ -259,7 +258,7 @@ impl Guest {
 
     pub fn release(&mut self, process_id: i32) {
         for thread in self.threads.values() {
-            if self.processes[&thread.process].leader.0 == process_id {
+            if self.processes[&thread.process].leader.real_id() == process_id {
                 // This fails only for a thread that has been killed.
                 let _ = thread.tracee.detach_stopped();
             }
@@ -273,19 +272,19 @@ impl Guest {
     }
 
     fn update_next_timeout(&mut self) {
-        let timeouts = self
+        // Ignore all timeouts while the guest is suspended. An expired timeout would wake the guest
+        // before its suspension ends.
+        if self.consecutive_suspensions > 0 {
+            self.next_timeout = None;
+            return;
+        }
+        self.next_timeout = self
             .threads
             .iter()
             .filter_map(|(id, thread)| self.wait_deadline(*id, thread))
             .chain(self.timers.deadlines())
-            .map(|deadline| self.clock.expiry(deadline));
-        // Ignore all timeouts while the guest is suspended. An expired timeout would wake the guest before its
-        // suspension ends.
-        self.next_timeout = if self.consecutive_suspensions == 0 {
-            timeouts.min()
-        } else {
-            None
-        };
+            .map(|deadline| self.clock.expiry(deadline))
+            .min();
     }
 
     fn kill(&mut self) {

@@ -30,7 +30,7 @@ impl Guest {
         parent: Id,
         group: Id,
     ) -> io::Result<()> {
-        let pid = Pid::from_raw(leader.0).ok_or(io::ErrorKind::InvalidInput)?;
+        let pid = Pid::from_raw(leader.real_id()).ok_or(io::ErrorKind::InvalidInput)?;
         let process = Process {
             leader,
             pidfd: rustix::process::pidfd_open(pid, PidfdFlags::empty())?,
@@ -108,8 +108,8 @@ impl Guest {
             ..
         } = *self.thread(id);
         let leader = self.processes[&process].leader;
-        tracee
-            .set_registers(registers.with_call(call, &self.translate_paths(id, call)?.arguments))?;
+        let arguments = self.translate_paths(id, call)?.arguments;
+        tracee.set_registers(registers.with_call(call, &arguments))?;
         tracee.resume_until_syscall_stop(0)?;
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
@@ -225,11 +225,7 @@ impl Guest {
             }
         }
 
-        let Some(parent) = self
-            .processes
-            .get(&process)
-            .map(|exited_process| exited_process.parent)
-        else {
+        let Some(&Process { parent, .. }) = self.processes.get(&process) else {
             return;
         };
         if !self.processes.contains_key(&parent) {

@@ -110,9 +110,11 @@ impl Mounts {
     /// Redirects `path` to `temporary_directory` if `path` is directly in `/tmp` and does not exist yet. Call this just
     /// before a guest creates a temporary file.
     pub fn redirect_temporary_file(&mut self, path: &Path) {
-        if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
-            self.redirected_names
-                .extend(path.file_name().map(OsStr::to_owned));
+        if path.parent() == Some(Path::new(TMP))
+            && path.symlink_metadata().is_err()
+            && let Some(name) = path.file_name()
+        {
+            self.redirected_names.insert(name.to_owned());
         }
     }
 

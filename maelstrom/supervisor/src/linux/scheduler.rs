@@ -97,9 +97,7 @@ impl Guest {
             if switches == MAX_SWITCHES
                 || self.streams.buffered_output_len() - initial_output_len > MAX_OUTPUT_BYTES
             {
-                let duration = RESOLUTION * (1 << self.consecutive_suspensions.min(16));
-                self.pending_wake = Some(self.clock.now() + duration.min(MAX_SUSPENSION));
-                self.consecutive_suspensions += 1;
+                self.suspend();
                 break;
             }
             let has_one_runnable_thread = runnable.len() == 1;
@@ -117,6 +115,13 @@ impl Guest {
             self.run_thread(id, resume, yields_at_write)?;
         }
         Ok(())
+    }
+
+    /// Suspends all threads for a time that doubles with each consecutive suspension.
+    fn suspend(&mut self) {
+        let duration = RESOLUTION * (1 << self.consecutive_suspensions.min(16));
+        self.pending_wake = Some(self.clock.now() + duration.min(MAX_SUSPENSION));
+        self.consecutive_suspensions += 1;
     }
 
     /// Transfers pending input and output, and returns the threads that can run now. `has_run` says whether a thread has
@@ -142,12 +147,10 @@ impl Guest {
         }
         if may_have_signals {
             for (&id, thread) in &mut self.threads {
-                if !is_listed(&runnable, id) {
-                    runnable.extend(
-                        thread
-                            .check_signal_interruption()
-                            .map(|resume| (id, resume)),
-                    );
+                if !is_listed(&runnable, id)
+                    && let Some(resume) = thread.check_signal_interruption()
+                {
+                    runnable.push((id, resume));
                 }
             }
         }
@@ -193,8 +196,10 @@ impl Guest {
             for (id, thread) in &self.threads {
                 let (own_results, rest) = results.split_at(thread.awaited_files().len());
                 results = rest;
-                if own_results.iter().any(is_ready) {
-                    unblocked.extend(thread.current_wait().map(|wait| (*id, wait.on_event)));
+                if own_results.iter().any(is_ready)
+                    && let Some(wait) = thread.current_wait()
+                {
+                    unblocked.push((*id, wait.on_event));
                 }
             }
         }
@@ -242,17 +247,28 @@ impl Guest {
             let mut result = self.resume_thread(id, resume, &mut time_slice);
             if let Ok(Transition::Yield(next)) = result {
                 let location = self.thread(id).registers.instruction_pointer();
-                result = self
-                    .maybe_pause(id, location, &mut time_slice.opportunities, next)
-                    .map_or(result, Ok);
+                if let Some(pause) =
+                    self.maybe_pause(id, location, &mut time_slice.opportunities, next)
+                {
+                    result = Ok(pause);
+                }
             }
             match result {
                 Ok(Transition::Continue(next)) => resume = next,
                 Err(Abort::Errno(errno)) => resume = Resume::error(errno),
-                Ok(Transition::Yield(next)) => break self.thread(id).state = State::Ready(next),
-                Ok(Transition::Wait(wait)) => break self.thread(id).state = State::Waiting(wait),
+                Ok(Transition::Yield(next)) => {
+                    self.thread(id).state = State::Ready(next);
+                    break;
+                }
+                Ok(Transition::Wait(wait)) => {
+                    self.thread(id).state = State::Waiting(wait);
+                    break;
+                }
                 Ok(Transition::Gone) => break,
-                Err(Abort::Exiting) => break self.terminate_process(process),
+                Err(Abort::Exiting) => {
+                    self.terminate_process(process);
+                    break;
+                }
                 Err(Abort::Fatal(error)) => return Err(error),
             }
         }
@@ -445,23 +461,28 @@ impl Guest {
                 Err(Error::Blocked { call }.into())
             }
             Some(Alarm::FullPipe) if registers.call() == Some(Sysno::write) => {
-                // The kernel restarts the write when the thread continues.
                 self.thread(id).registers = registers;
-                let pipe = self.descriptor(id, registers.arguments()[0])?;
-                if let Some(output) = self.streams.find_output_stream(&pipe) {
-                    output.drain();
-                    // Tracing each write makes the end of the time slice reproducible, but is slow: Go prints a stack
-                    // dump a few bytes at a time.
-                    let written =
-                        self.streams.buffered_output_len() - time_slice.initial_output_len;
-                    time_slice.has_filled_pipe = !self.was_signaled || written > MAX_OUTPUT_BYTES;
-                    return Ok(Transition::PROCEED);
-                }
-                let event = Event::Files([(pipe, PollFlags::OUT)].into());
-                Ok(Transition::Wait(Wait::new(event, Resume::Proceed)))
+                self.handle_full_pipe(id, time_slice)
             }
             _ => Ok(Transition::PROCEED),
         }
+    }
+
+    /// Handles a `write` that has blocked on a full pipe. The kernel restarts the write when the
+    /// thread continues.
+    fn handle_full_pipe(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
+        let pipe = self.descriptor(id, fd)?;
+        let Some(output) = self.streams.find_output_stream(&pipe) else {
+            let event = Event::Files([(pipe, PollFlags::OUT)].into());
+            return Ok(Transition::Wait(Wait::new(event, Resume::Proceed)));
+        };
+        output.drain();
+        // Tracing each write makes the end of the time slice reproducible, but is slow: Go prints a
+        // stack dump a few bytes at a time.
+        let written = self.streams.buffered_output_len() - time_slice.initial_output_len;
+        time_slice.has_filled_pipe = !self.was_signaled || written > MAX_OUTPUT_BYTES;
+        Ok(Transition::PROCEED)
     }
 
     /// Executes `call` in place of the thread's current system call, and returns the result. The caller must ensure

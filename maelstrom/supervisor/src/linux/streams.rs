@@ -18,6 +18,10 @@ use rustix::fs::Stat;
 use super::descriptor::Descriptor;
 use super::kernel::pipe;
 
+// Indices into `Streams::outputs`.
+const STDOUT: usize = 0;
+const STDERR: usize = 1;
+
 /// The default capacity of a pipe in bytes. A single read of this size empties the pipe.
 const PIPE_CAPACITY: usize = 64 * 1024;
 
@@ -93,6 +97,19 @@ impl Streams {
         rustix::fs::fstat(&self.stdin).is_ok_and(|stat| file.is_same_file(&stat))
     }
 
+    pub fn take_stdout(&mut self) -> Vec<u8> {
+        self.outputs[STDOUT].take()
+    }
+
+    pub fn take_stderr(&mut self) -> Vec<u8> {
+        self.outputs[STDERR].take()
+    }
+
+    /// Returns whether the stdout buffer holds any bytes.
+    pub fn has_buffered_stdout(&self) -> bool {
+        !self.outputs[STDOUT].bytes.is_empty()
+    }
+
     /// Returns the total number of bytes in the stdout and stderr buffers.
     pub fn buffered_output_len(&self) -> usize {
         self.outputs.iter().map(|output| output.bytes.len()).sum()
@@ -121,7 +138,7 @@ impl Output {
 
     /// Removes and returns the buffered bytes. The bytes are copied rather than moved, so that the buffer keeps its
     /// large allocation.
-    pub fn take(&mut self) -> Vec<u8> {
+    fn take(&mut self) -> Vec<u8> {
         let bytes = self.bytes.clone();
         self.bytes.clear();
         bytes

@@ -59,7 +59,7 @@ struct WatchState {
     step: u64,
     instant: u64,
     is_spin_alarm_enabled: bool,
-    /// Tells whether the supervisor's user has given up on the guests.
+    /// Returns whether the supervisor's user has given up on the guests.
     should_stop: Option<Box<dyn Fn() -> bool + Send>>,
     alarm: Option<Alarm>,
     is_finished: bool,
@@ -184,25 +184,13 @@ impl Sampler {
             return None;
         }
         let tracee = state.running_tracee?;
-        let stat = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
+        let stat = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.real_id())))?;
         let supervisor_cpu_total = ProcStat::read(supervisor_proc_dir)?.cpu_time;
-        let supervisor_cpu = supervisor_cpu_total
-            - *self
-                .supervisor_cpu_baseline
-                .get_or_insert(supervisor_cpu_total);
-        let cpu_delta = match self.last_sample.replace((tracee, stat.cpu_time)) {
-            Some((last_tracee, previous_cpu_time)) if last_tracee == tracee => {
-                stat.cpu_time.saturating_sub(previous_cpu_time)
-            }
-            _ => Duration::ZERO,
-        };
-        self.instant_cpu += cpu_delta;
-        if step == std::mem::replace(&mut self.step, step) {
-            self.step_cpu += cpu_delta;
-        } else {
-            self.step_cpu = Duration::ZERO;
-            self.blocked_time = Duration::ZERO;
-        }
+        let baseline = *self
+            .supervisor_cpu_baseline
+            .get_or_insert(supervisor_cpu_total);
+        let supervisor_cpu = supervisor_cpu_total - baseline;
+        self.record_cpu_time(tracee, stat.cpu_time, step);
 
         let should_stop = state
             .should_stop
@@ -223,6 +211,26 @@ impl Sampler {
             (self.blocked_time >= MAX_BLOCKED_TIME).then_some(Alarm::Blocked)
         }
     }
+
+    /// Adds the CPU time that `tracee` has used since the last sample to the instant and the step.
+    /// If `step` is a new step, resets the step's times instead of adding to them.
+    fn record_cpu_time(&mut self, tracee: Tracee, total_cpu: Duration, step: u64) {
+        let cpu_delta = match self.last_sample {
+            Some((last_tracee, last_total)) if last_tracee == tracee => {
+                total_cpu.saturating_sub(last_total)
+            }
+            _ => Duration::ZERO,
+        };
+        self.last_sample = Some((tracee, total_cpu));
+        self.instant_cpu += cpu_delta;
+        if step == self.step {
+            self.step_cpu += cpu_delta;
+        } else {
+            self.step = step;
+            self.step_cpu = Duration::ZERO;
+            self.blocked_time = Duration::ZERO;
+        }
+    }
 }
 
 /// Returns the CPU time of a process, given its directory in `/proc`.
@@ -238,18 +246,23 @@ struct ProcStat {
 }
 
 impl ProcStat {
+    // The indices of `state`, `utime` and `stime` among the fields that follow the thread's name.
+    const STATE_FIELD: usize = 0;
+    const USER_TIME_FIELD: usize = 11;
+    const KERNEL_TIME_FIELD: usize = 12;
+
     fn read(proc_dir: &Path) -> Option<ProcStat> {
         let stat = fs::read(proc_dir.join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // Split the text that follows the thread's name. The name is in parentheses, and may itself contain spaces and
         // parentheses, so search for the last `)`.
-        let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+        let (_, after_name) = stat.rsplit_once(") ")?;
+        let fields: Vec<&str> = after_name.split(' ').collect();
         let ticks = |index: usize| fields.get(index)?.parse::<u64>().ok();
-        // The fields at indexes 11 and 12 are `utime` and `stime`: the CPU time in user mode and in kernel mode.
-        let milliseconds = (ticks(11)? + ticks(12)?) * 1000;
+        let milliseconds = (ticks(Self::USER_TIME_FIELD)? + ticks(Self::KERNEL_TIME_FIELD)?) * 1000;
         Some(ProcStat {
             cpu_time: Duration::from_millis(milliseconds / rustix::param::clock_ticks_per_second()),
-            is_sleeping: fields[0] == "S",
+            is_sleeping: fields[Self::STATE_FIELD] == "S",
         })
     }
 }

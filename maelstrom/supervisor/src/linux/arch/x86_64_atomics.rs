@@ -8,6 +8,15 @@ const LOCK_PREFIX: u8 = 0xf0;
 const OPERAND_SIZE_PREFIX: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
+// x86 has several opcode tables, called *maps*. VEX and EVEX prefixes refer to them by number.
+const ONE_BYTE_MAP: u8 = 0;
+const MAP_0F: u8 = 1;
+const MAP_0F38: u8 = 2;
+const MAP_0F3A: u8 = 3;
+
+/// The mode in a ModR/M byte that means that the operand is a register, not memory.
+const REGISTER_MODE: u8 = 3;
+
 /// Returns the offsets at which to set breakpoints in a function's code. Returns `None` if the function cannot be
 /// decoded completely.
 ///
@@ -53,30 +62,26 @@ enum Operands {
 /// Decodes the instruction at the start of `code`. Only instructions that compilers emit are supported. Returns `None`
 /// for any other instruction.
 fn decode(code: &[u8]) -> Option<Instruction> {
-    let is_prefix = |byte: &&u8| {
-        matches!(
-            **byte,
-            0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | LOCK_PREFIX | 0xf2 | 0xf3
-        )
-    };
-    let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
-    // x86 has several opcode tables, called *maps*. An escape sequence or a VEX/EVEX prefix selects the map.
-    // `escape_length` is the length of that sequence or prefix, in bytes.
+    let prefix_count = code.iter().take_while(|byte| is_prefix(**byte)).count();
+    let (prefixes, rest) = code.split_at(prefix_count);
+    // An escape sequence or a VEX/EVEX prefix selects the map. `escape_length` is the length of
+    // that sequence or prefix, in bytes.
     let (map, escape_length) = match *rest {
-        [0x0f, 0x38, ..] => (2, 2),
-        [0x0f, 0x3a, ..] => (3, 2),
-        [0x0f, ..] => (1, 1),
-        [0xc5, ..] => (1, 2),
+        [0x0f, 0x38, ..] => (MAP_0F38, 2),
+        [0x0f, 0x3a, ..] => (MAP_0F3A, 2),
+        [0x0f, ..] => (MAP_0F, 1),
+        // Two-byte VEX, three-byte VEX, and EVEX.
+        [0xc5, ..] => (MAP_0F, 2),
         [0xc4, selector, ..] => (selector & 0x1f, 3),
         [0x62, selector, ..] => (selector & 0x07, 4),
-        _ => (0, 0),
+        _ => (ONE_BYTE_MAP, 0),
     };
     let (&opcode, operand_bytes) = rest.get(escape_length..)?.split_first()?;
     let operands = match map {
-        0 => one_byte_operands(opcode, prefixes, operand_bytes)?,
-        1 => two_byte_operands(opcode),
-        2 => Operands::ModRm(0),
-        3 => Operands::ModRm(1),
+        ONE_BYTE_MAP => one_byte_operands(opcode, prefixes, operand_bytes)?,
+        MAP_0F => two_byte_operands(opcode),
+        MAP_0F38 => Operands::ModRm(0),
+        MAP_0F3A => Operands::ModRm(1),
         _ => return None,
     };
     let operand_length = match operands {
@@ -84,16 +89,25 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         Operands::ModRm(size) => addressing_byte_count(operand_bytes)? + size,
     };
     let atomic = match (map, opcode) {
-        (1, 0xb0 | 0xb1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::CompareAndSwap),
-        (1, 0xc0 | 0xc1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::AddOrSwap),
+        (MAP_0F, 0xb0 | 0xb1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::CompareAndSwap),
+        (MAP_0F, 0xc0 | 0xc1) if prefixes.contains(&LOCK_PREFIX) => Some(Atomic::AddOrSwap),
         // An `xchg` with a memory operand is atomic even without the `lock` prefix.
-        (0, 0x86 | 0x87) if operand_bytes[0] >> 6 != 3 => Some(Atomic::AddOrSwap),
+        (ONE_BYTE_MAP, 0x86 | 0x87) if operand_bytes[0] >> 6 != REGISTER_MODE => {
+            Some(Atomic::AddOrSwap)
+        }
         _ => None,
     };
     Some(Instruction {
         length: prefixes.len() + escape_length + 1 + operand_length,
         atomic,
     })
+}
+
+fn is_prefix(byte: u8) -> bool {
+    matches!(
+        byte,
+        0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | LOCK_PREFIX | 0xf2 | 0xf3
+    )
 }
 
 /// Returns the operand encoding of a one-byte opcode, or `None` if compilers do not emit that opcode.
@@ -144,7 +158,7 @@ fn two_byte_operands(opcode: u8) -> Operands {
 fn addressing_byte_count(code: &[u8]) -> Option<usize> {
     let mod_rm = *code.first()?;
     let mode = mod_rm >> 6;
-    let has_sib = mode != 3 && mod_rm & 7 == 4;
+    let has_sib = mode != REGISTER_MODE && mod_rm & 7 == 4;
     let base = if has_sib { *code.get(1)? } else { mod_rm } & 7;
     let displacement = match (mode, base) {
         (0, 5) | (2, _) => 4,

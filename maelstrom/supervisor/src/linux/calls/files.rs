@@ -28,6 +28,9 @@ use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::{Inode, Timestamps};
 use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
+/// The `struct timespec` that tells `utimensat` to use the current time.
+const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
+
 const STAT_TIMES_OFFSET: u64 = offset_of!(libc::stat, st_atime) as u64;
 
 /// The offsets of `stx_ino`, `stx_atime` and `stx_dev_major` in `struct statx`.
@@ -58,9 +61,8 @@ impl Guest {
             return self.forward_call(id, Sysno::openat, &call);
         };
         let existing_file = path.metadata().ok();
-        if let Some(fifo) = existing_file
-            .as_ref()
-            .filter(|metadata| metadata.file_type().is_fifo())
+        if let Some(fifo) = &existing_file
+            && fifo.file_type().is_fifo()
         {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
@@ -75,10 +77,12 @@ impl Guest {
             return self.forward_call(id, Sysno::openat, &call);
         }
         let result = self.execute_call(id, Sysno::openat, &call.arguments)?;
+        if result < 0 {
+            return Ok(Transition::returning(result));
+        }
         let mut mounts = self.shared.mounts.borrow_mut();
         let now = self.clock.wall();
         match existing_file {
-            _ if result < 0 => {}
             Some(file) => mounts.record_write(Inode::from(&file), now),
             // `record_creation` returns `false` if the new file is outside the mounted directories.
             None => self.has_created_real_files |= !mounts.record_creation(&path, now),
@@ -152,14 +156,13 @@ impl Guest {
     /// Handles `utimensat`. If the guest takes a timestamp from its clock or from another file, the file on disk gets the
     /// corresponding real time. The guest's own value would make the file look stale to tools outside the simulation.
     pub(super) fn handle_utimensat(&mut self, id: Id) -> HandlerResult {
-        const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
         let (tracee, [fd, path_address, times_address, flags, ..]) = self.tracee_and_arguments(id);
         let now = self.clock.wall();
         let mut requested_times = [NOW; 2];
         if times_address != 0 {
-            let [a, b, c, d] = tracee.read_words(times_address)?;
-            requested_times = [[a, b], [c, d]];
+            let [atime, atime_ns, mtime, mtime_ns] = tracee.read_words(times_address)?;
+            requested_times = [[atime, atime_ns], [mtime, mtime_ns]];
             let calendar = self.shared.calendar.borrow();
             let real_times = requested_times.map(|time| match parse_timespec(time) {
                 Some(guest_time) => calendar.real_time(guest_time, now).map_or(NOW, timespec),
@@ -169,29 +172,22 @@ impl Guest {
             call.arguments[2] = self.copy_to_scratch(1, bytes.as_flattened().as_flattened())?;
         }
         let result = self.execute_call(id, Sysno::utimensat, &call.arguments)?;
+        if result != 0 {
+            return Ok(Transition::returning(result));
+        }
 
-        let file = match call.resolve_path(1) {
-            _ if result != 0 => None,
-            _ if path_address == 0 => Some(Inode::from(&self.descriptor(id, fd)?.stat)),
-            Some(path) if flags as i32 & libc::AT_SYMLINK_NOFOLLOW != 0 => {
-                path.symlink_metadata().ok().as_ref().map(Inode::from)
-            }
-            path => path
-                .and_then(|path| path.metadata().ok())
-                .as_ref()
-                .map(Inode::from),
+        let file = if path_address == 0 {
+            Some(Inode::from(&self.descriptor(id, fd)?.stat))
+        } else {
+            call.resolve_path(1)
+                .and_then(|path| inode_at(&path, flags as i32))
         };
         let mut mounts = self.shared.mounts.borrow_mut();
         if let Some(times) = file.and_then(|file| mounts.times(file)) {
+            let [accessed, modified] = requested_times;
+            update_timestamp(&mut times.accessed, accessed, now);
+            update_timestamp(&mut times.modified, modified, now);
             times.changed = now;
-            for (time, new_time) in [&mut times.accessed, &mut times.modified]
-                .into_iter()
-                .zip(requested_times)
-            {
-                if new_time[1] != libc::UTIME_OMIT as u64 {
-                    *time = parse_timespec(new_time).unwrap_or(now);
-                }
-            }
         }
         Ok(Transition::returning(result))
     }
@@ -261,12 +257,19 @@ impl StatBuffer {
     fn times(self, tracee: Tracee) -> io::Result<Timestamps> {
         let times = match self {
             StatBuffer::Stat(address) => {
-                let [a, b, c, d, e, f] = tracee.read_words(address + STAT_TIMES_OFFSET)?;
-                [[a, b], [0, 0], [e, f], [c, d]]
+                let [atime, atime_ns, mtime, mtime_ns, ctime, ctime_ns] =
+                    tracee.read_words(address + STAT_TIMES_OFFSET)?;
+                // `struct stat` has no creation time.
+                [
+                    [atime, atime_ns],
+                    [0, 0],
+                    [ctime, ctime_ns],
+                    [mtime, mtime_ns],
+                ]
             }
             StatBuffer::Statx(address) => {
-                let [a, b, c, d, e, f, g, h] = tracee.read_words(address + STATX_TIMES_OFFSET)?;
-                [[a, b], [c, d], [e, f], [g, h]]
+                let words: [u64; 8] = tracee.read_words(address + STATX_TIMES_OFFSET)?;
+                std::array::from_fn(|index| [words[2 * index], words[2 * index + 1]])
             }
         };
         let [accessed, created, changed, modified] =
@@ -280,15 +283,21 @@ impl StatBuffer {
     }
 
     fn write_times(self, tracee: Tracee, times: Timestamps) -> io::Result<()> {
-        let [[a, b], [c, d], [e, f], [g, h]] =
-            [times.accessed, times.created, times.changed, times.modified].map(timespec);
+        let [atime, atime_ns] = timespec(times.accessed);
+        let [btime, btime_ns] = timespec(times.created);
+        let [ctime, ctime_ns] = timespec(times.changed);
+        let [mtime, mtime_ns] = timespec(times.modified);
         match self {
-            StatBuffer::Stat(address) => {
-                tracee.write_words(address + STAT_TIMES_OFFSET, [a, b, g, h, e, f])
-            }
-            StatBuffer::Statx(address) => {
-                tracee.write_words(address + STATX_TIMES_OFFSET, [a, b, c, d, e, f, g, h])
-            }
+            StatBuffer::Stat(address) => tracee.write_words(
+                address + STAT_TIMES_OFFSET,
+                [atime, atime_ns, mtime, mtime_ns, ctime, ctime_ns],
+            ),
+            StatBuffer::Statx(address) => tracee.write_words(
+                address + STATX_TIMES_OFFSET,
+                [
+                    atime, atime_ns, btime, btime_ns, ctime, ctime_ns, mtime, mtime_ns,
+                ],
+            ),
         }
     }
 }
@@ -346,6 +355,24 @@ fn sorted_entries(directory: &Path) -> io::Result<Vec<Entry>> {
     }
     entries.sort_unstable();
     Ok(entries)
+}
+
+/// Returns the inode at `path`. Follows a symbolic link unless `flags` has `AT_SYMLINK_NOFOLLOW`.
+fn inode_at(path: &Path, flags: i32) -> Option<Inode> {
+    let metadata = if flags & libc::AT_SYMLINK_NOFOLLOW == 0 {
+        path.metadata()
+    } else {
+        path.symlink_metadata()
+    };
+    Some(Inode::from(&metadata.ok()?))
+}
+
+/// Applies one `struct timespec` of a `utimensat` call to a virtual timestamp.
+fn update_timestamp(timestamp: &mut Duration, requested: [u64; 2], now: Duration) {
+    let [_, nanoseconds] = requested;
+    if nanoseconds != libc::UTIME_OMIT as u64 {
+        *timestamp = parse_timespec(requested).unwrap_or(now);
+    }
 }
 
 /// Returns the time in a `struct timespec`, or `None` if it is `UTIME_NOW`, `UTIME_OMIT` or invalid.

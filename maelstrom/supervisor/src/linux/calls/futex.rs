@@ -8,9 +8,8 @@ use std::time::Duration;
 use super::time::read_timespec;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
-use crate::platform::thread::Thread;
 use crate::platform::thread::{
-    Abort, Event, Futex, HandlerResult, Id, Resume, State, Transition, Wait,
+    Abort, Event, Futex, HandlerResult, Id, Resume, State, Thread, Transition, Wait,
 };
 
 const MATCH_ANY_BITSET: u32 = u32::MAX;
@@ -81,17 +80,13 @@ impl Guest {
                 {
                     return Err(Abort::Errno(libc::EAGAIN));
                 }
-                let mut count = self.wake_futex(process, address, MATCH_ANY_BITSET, value as usize);
-                let waiters = self.futex_waiters(process, address, MATCH_ANY_BITSET);
-                for waiter in waiters.into_iter().take(timeout_or_value2 as u32 as usize) {
-                    if let State::Waiting(wait) = &mut self.thread(waiter).state
-                        && let Event::Futex(futex) = &mut wait.event
-                    {
-                        futex.address = second_address;
-                        count += 1;
-                    }
-                }
-                Ok(Transition::Yield(Resume::Return(count as i64)))
+                let woken_count =
+                    self.wake_futex(process, address, MATCH_ANY_BITSET, value as usize);
+                let limit = timeout_or_value2 as u32 as usize;
+                let moved_count = self.requeue_waiters(process, address, second_address, limit);
+                Ok(Transition::Yield(Resume::Return(
+                    (woken_count + moved_count) as i64,
+                )))
             }
             libc::FUTEX_TRYLOCK_PI if tracee.read_i32(address)? & OWNER_MASK != 0 => {
                 Err(Abort::Errno(libc::EAGAIN))
@@ -144,6 +139,27 @@ impl Guest {
         waiters.len()
     }
 
+    /// Moves at most `limit` waiters to the futex at `new_address`, and returns the number moved.
+    fn requeue_waiters(
+        &mut self,
+        process: Id,
+        address: u64,
+        new_address: u64,
+        limit: usize,
+    ) -> usize {
+        let waiters = self.futex_waiters(process, address, MATCH_ANY_BITSET);
+        let mut count = 0;
+        for waiter in waiters.into_iter().take(limit) {
+            if let State::Waiting(wait) = &mut self.thread(waiter).state
+                && let Event::Futex(futex) = &mut wait.event
+            {
+                futex.address = new_address;
+                count += 1;
+            }
+        }
+        count
+    }
+
     /// Wakes each thread outside `process` that is waiting on a shared futex, if the value of that futex has changed.
     /// Returns the number of threads woken.
     ///
@@ -156,11 +172,14 @@ impl Guest {
                 futex.is_shared && thread.tracee.read_i32(futex.address).ok() != Some(futex.value)
             })
         };
-        self.threads
-            .values_mut()
-            .filter(|thread| thread.process != process && has_changed(thread))
-            .map(Thread::wake)
-            .count()
+        let mut count = 0;
+        for thread in self.threads.values_mut() {
+            if thread.process != process && has_changed(thread) {
+                thread.wake();
+                count += 1;
+            }
+        }
+        count
     }
 
     /// Returns the waiters on a futex in FIFO order.

@@ -33,7 +33,8 @@ struct GuestBuffer {
 impl Guest {
     pub(super) fn handle_read(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
-        let file = self.descriptor(id, arguments[0])?;
+        let [fd, _, length, ..] = arguments;
+        let file = self.descriptor(id, fd)?;
         if file.is_random_device() && matches!(call, Sysno::read | Sysno::readv) {
             let mut total = 0;
             for buffer in guest_buffers(tracee, call, arguments)? {
@@ -41,7 +42,7 @@ impl Guest {
             }
             return Ok(Transition::returning(total));
         }
-        let is_zero_length = call == Sysno::read && arguments[2] == 0;
+        let is_zero_length = call == Sysno::read && length == 0;
         if is_zero_length
             || file.file_type() == FileType::RegularFile
             || !file.poll(PollFlags::IN)?.is_empty()
@@ -54,7 +55,8 @@ impl Guest {
     /// Handles the `FIONREAD` ioctl. A program may call it in a busy loop to wait for input, so the supervisor treats
     /// it like a non-blocking `poll`.
     pub(super) fn handle_fionread(&mut self, id: Id) -> HandlerResult {
-        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
+        let file = self.descriptor(id, fd)?;
         if !file.poll(PollFlags::IN)?.is_empty() {
             return Ok(Transition::PROCEED);
         }
@@ -63,17 +65,17 @@ impl Guest {
 
     pub(super) fn handle_write(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
-        let file = self.descriptor(id, arguments[0])?;
+        let [fd, _, _, _, destination, _] = arguments;
+        let file = self.descriptor(id, fd)?;
         // A write is "simple" if it has no destination address and no control messages.
-        let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
-            && (call != Sysno::sendto || arguments[4] == 0);
+        let is_simple_write = match call {
+            Sysno::write | Sysno::writev => true,
+            Sysno::sendto => destination == 0,
+            _ => false,
+        };
         if is_simple_write && let Some(output) = self.streams.find_output_stream(&file) {
-            let bytes = gather_bytes(
-                tracee,
-                &guest_buffers(tracee, call, arguments)?,
-                0,
-                MAX_TRANSFER_BYTES,
-            )?;
+            let buffers = guest_buffers(tracee, call, arguments)?;
+            let bytes = gather_bytes(tracee, &buffers, 0, MAX_TRANSFER_BYTES)?;
             // The guest is writing to standard output or standard error, so append the bytes directly to the
             // supervisor's buffer. Small writes bypass this handler and go through a pipe, which may still hold earlier
             // output. Drain the pipe first to preserve the order.
@@ -122,20 +124,10 @@ impl Guest {
                     Wait::new(event, Resume::RerunHandler).on_signal(on_signal),
                 );
             }
-            let result = if events != PollFlags::OUT {
-                None
-            } else if file.file_type() == FileType::Socket {
-                socket::send(
-                    file.as_fd(),
-                    &gather_bytes(tracee, buffers, bytes_written, MAX_TRANSFER_BYTES)?,
-                )
-                .ok()
+            let result = if events == PollFlags::OUT {
+                write_chunk(tracee, &file, buffers, bytes_written)?
             } else {
-                rustix::io::write(
-                    &file,
-                    &gather_bytes(tracee, buffers, bytes_written, libc::PIPE_BUF)?,
-                )
-                .ok()
+                None
             };
             match result {
                 Some(count) if bytes_written + count < total => bytes_written += count,
@@ -156,7 +148,8 @@ impl Guest {
         file: Descriptor,
         events: PollFlags,
     ) -> HandlerResult {
-        if may_block(&file, call, self.tracee_and_arguments(id).1)? {
+        let (_, arguments) = self.tracee_and_arguments(id);
+        if may_block(&file, call, arguments)? {
             let event = Event::Files([(file, events)].into());
             return self.block_thread(id, Wait::new(event, Resume::Proceed));
         }
@@ -199,6 +192,23 @@ impl Guest {
             return Ok(Transition::Wait(wait));
         }
         Ok(Transition::returning(result))
+    }
+}
+
+/// Writes the next chunk of `buffers` to a pipe or socket that is ready. Returns the number of
+/// bytes written, or `None` if the write failed.
+fn write_chunk(
+    tracee: Tracee,
+    file: &Descriptor,
+    buffers: &[GuestBuffer],
+    bytes_to_skip: usize,
+) -> Result<Option<usize>, Abort> {
+    if file.file_type() == FileType::Socket {
+        let chunk = gather_bytes(tracee, buffers, bytes_to_skip, MAX_TRANSFER_BYTES)?;
+        Ok(socket::send(file.as_fd(), &chunk).ok())
+    } else {
+        let chunk = gather_bytes(tracee, buffers, bytes_to_skip, libc::PIPE_BUF)?;
+        Ok(rustix::io::write(file, &chunk).ok())
     }
 }
 

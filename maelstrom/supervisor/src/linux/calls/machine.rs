@@ -100,7 +100,8 @@ impl Guest {
     /// Handles the `personality` system call. Whatever flags the guest requests, address space randomization stays
     /// disabled.
     pub(super) fn set_personality(&mut self, id: Id) -> HandlerResult {
-        let persona = self.tracee_and_arguments(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
+        let (_, [requested, ..]) = self.tracee_and_arguments(id);
+        let persona = requested | libc::ADDR_NO_RANDOMIZE as u64;
         self.execute_call(id, Sysno::personality, &[persona])
             .map(Transition::returning)
     }

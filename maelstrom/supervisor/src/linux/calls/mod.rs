@@ -82,7 +82,8 @@ impl Guest {
             timer_settime | timer_gettime | timer_getoverrun | timer_delete => {
                 self.handle_posix_timer(id, call)
             }
-            timerfd_create | timerfd_settime | timerfd_gettime => self.handle_timerfd(id, call),
+            timerfd_create => self.create_timerfd(id),
+            timerfd_settime | timerfd_gettime => self.handle_timerfd(id, call),
 
             clone => self.handle_clone(id),
             execve | execveat => self.handle_execve(id, call),

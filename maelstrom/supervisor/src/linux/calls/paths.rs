@@ -30,6 +30,16 @@ const PATH_MAX: usize = libc::PATH_MAX as usize;
 /// slot holds the call's result.
 const RESULT_SLOT: usize = 2;
 
+/// If the supervisor opened a path with one of these prefixes, it would reach its own descriptors
+/// instead of the guest's.
+const PROCESS_SPECIFIC_PREFIXES: [&str; 5] = [
+    "/dev/fd",
+    "/dev/stdin",
+    "/dev/stdout",
+    "/dev/stderr",
+    "/proc",
+];
+
 /// Returns the indices of the path arguments of `call`.
 pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
     use Sysno::*;
@@ -72,25 +82,18 @@ impl PathCall {
     /// If the preceding argument is a directory descriptor, a relative path starts at that directory. Otherwise it
     /// starts at the guest's working directory.
     pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
-        let (path, Tracee(real_id)) = (self.path(index)?, self.tracee);
-        // If the supervisor opened one of the following paths, it would reach its own descriptors instead of the
-        // guest's.
-        if [
-            "/dev/fd",
-            "/dev/stdin",
-            "/dev/stdout",
-            "/dev/stderr",
-            "/proc",
-        ]
-        .iter()
-        .any(|prefix| path.starts_with(prefix))
+        let path = self.path(index)?;
+        if PROCESS_SPECIFIC_PREFIXES
+            .iter()
+            .any(|prefix| path.starts_with(prefix))
         {
             return None;
         }
-        let directory = match index
+        let real_id = self.tracee.real_id();
+        let preceding_argument = index
             .checked_sub(1)
-            .map(|previous| self.arguments[previous] as i32)
-        {
+            .map(|previous| self.arguments[previous] as i32);
+        let directory = match preceding_argument {
             Some(fd @ 0..) => format!("/proc/{real_id}/fd/{fd}"),
             _ => format!("/proc/{real_id}/cwd"),
         };
@@ -143,7 +146,7 @@ impl Guest {
                 let thread = component.parse().ok().and_then(|id| self.threads.get(&id));
                 thread.map_or_else(
                     || component.to_owned(),
-                    |thread| thread.tracee.0.to_string(),
+                    |thread| thread.tracee.real_id().to_string(),
                 )
             })
             .collect();
@@ -188,6 +191,9 @@ impl Guest {
     pub(super) fn handle_path_change(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let translated_call = self.translate_paths(id, call)?;
         let result = self.execute_call(id, call, &translated_call.arguments)?;
+        if result != 0 {
+            return Ok(Transition::returning(result));
+        }
         let indices = match call {
             // The first path is the link's target, which does not change. Only the second path, the new link, adds a
             // directory entry.
@@ -201,13 +207,14 @@ impl Guest {
             .filter_map(|index| translated_call.resolve_path(*index))
         {
             match call {
-                _ if result != 0 => {}
                 Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {
                     let is_in_mounted_directory = mounts.record_creation(&path, now);
                     self.has_created_real_files |= !is_in_mounted_directory;
                 }
                 Sysno::truncate => mounts.record_write(Inode::from(&path.metadata()?), now),
-                _ => drop(mounts.record_entry_change(&path, now)),
+                _ => {
+                    mounts.record_entry_change(&path, now);
+                }
             }
         }
         Ok(Transition::returning(result))
@@ -220,12 +227,16 @@ impl Guest {
             mut arguments,
             ..
         } = self.translate_paths(id, call)?;
-        let index = if call == Sysno::getcwd { 0 } else { 2 };
-        let buffer = arguments[index];
-        let capacity = arguments[index + 1] as usize;
+        let (buffer_index, capacity_index) = if call == Sysno::getcwd {
+            (0, 1)
+        } else {
+            (2, 3)
+        };
+        let buffer = arguments[buffer_index];
+        let capacity = arguments[capacity_index] as usize;
         let scratch = self.copy_to_scratch(RESULT_SLOT, &[])?;
-        arguments[index] = scratch;
-        arguments[index + 1] = PATH_MAX as u64;
+        arguments[buffer_index] = scratch;
+        arguments[capacity_index] = PATH_MAX as u64;
         let result = self.execute_call(id, call, &arguments)?;
         let Ok(length) = usize::try_from(result) else {
             return Ok(Transition::returning(result));

@@ -14,7 +14,9 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::pipe;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Event, FifoEnd, HandlerResult, Id, Resume, Transition, Wait};
+use crate::platform::thread::{
+    Abort, Event, FifoEnd, HandlerResult, Id, Resume, Thread, Transition, Wait,
+};
 
 impl Guest {
     pub(super) fn create_pipe(&mut self, id: Id) -> HandlerResult {
@@ -46,7 +48,8 @@ impl Guest {
     /// in blocking mode. In non-blocking mode, a write could fail with `EAGAIN`, which would reveal the pipe's real
     /// capacity. Blocking mode is harmless, because a write to these pipes takes no simulated time.
     pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
-        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
+        let file = self.descriptor(id, fd)?;
         Ok(match self.streams.find_output_stream(&file) {
             Some(_) => Transition::returning(0),
             None => Transition::PROCEED,
@@ -79,10 +82,10 @@ impl Guest {
             inode,
             is_writer: access == libc::O_WRONLY,
         };
-        let peer = self.threads.values_mut().find(|thread| {
-            matches!(thread.current_wait().map(|wait| &wait.event), Some(Event::FifoPeer(other))
-                if other.inode == end.inode && other.is_writer != end.is_writer)
-        });
+        let peer = self
+            .threads
+            .values_mut()
+            .find(|thread| waits_at_opposite_end(thread, &end));
         if let Some(peer) = peer {
             // Open both ends in the supervisor, so that neither thread's `openat` blocks in the kernel.
             let both_ends = File::options().read(true).write(true).open(path)?;
@@ -100,9 +103,19 @@ impl Guest {
     fn has_file_open(&self, inode: Inode) -> bool {
         self.processes
             .values()
-            .flat_map(|process| std::fs::read_dir(format!("/proc/{}/fd", process.leader.0)))
+            .flat_map(|process| std::fs::read_dir(format!("/proc/{}/fd", process.leader.real_id())))
             .flatten()
             .flat_map(|entry| entry?.path().metadata())
             .any(|metadata| Inode::from(&metadata) == inode)
+    }
+}
+
+/// Returns whether `thread` is waiting to open the other end of the same named pipe.
+fn waits_at_opposite_end(thread: &Thread, end: &FifoEnd) -> bool {
+    match thread.current_wait().map(|wait| &wait.event) {
+        Some(Event::FifoPeer(other)) => {
+            other.inode == end.inode && other.is_writer != end.is_writer
+        }
+        _ => false,
     }
 }

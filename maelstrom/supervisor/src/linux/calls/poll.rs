@@ -3,6 +3,7 @@
 //! The supervisor runs a program, the *guest*, in virtual time. Throughout this file, `id` identifies the guest thread
 //! that made the system call. With `Resume::Proceed`, that thread continues, and the kernel executes its call.
 
+use std::mem::offset_of;
 use std::time::Duration;
 
 use rustix::event::PollFlags;
@@ -76,41 +77,40 @@ impl Guest {
             return Err(Abort::Errno(libc::EINVAL));
         }
         self.await_files(id, timeout, |guest| {
-            let mut entries = vec![[0; size_of::<libc::pollfd>()]; count as usize];
-            tracee.read(address, entries.as_flattened_mut())?;
-            let mut files = Vec::new();
-            let mut has_invalid_fd = false;
-            for entry in &mut entries {
-                // The first four bytes are `fd`, and the next two are `events`.
-                let [a, b, c, d, low, high, ..] = *entry;
-                // Clear `revents`, the last two bytes. The kernel normally clears this field. But if the call times
-                // out, the kernel never sees the call.
-                entry[6..].fill(0);
-                let Ok(fd) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
-                    continue;
-                };
-                let events = PollFlags::from_bits_retain(u16::from_ne_bytes([low, high]));
-                match guest.descriptor(id, fd) {
-                    Ok(file) => files.push((file, events)),
-                    Err(error) if error.raw_os_error() == Some(libc::EBADF) => {
-                        has_invalid_fd = true
-                    }
-                    Err(error) => return Err(error.into()),
-                }
-            }
-            tracee.write(address, entries.as_flattened())?;
-            let wait =
-                Wait::new(Event::Files(files.into()), Resume::Proceed).with_signal_mask(mask);
-            Ok(if has_invalid_fd {
-                // Let the kernel execute the call right away. It reports `POLLNVAL` without blocking.
-                wait.until(
-                    Some(guest.clock.deadline_after(Duration::ZERO)),
-                    Resume::Proceed,
-                )
-            } else {
-                wait.until(None, Resume::Return(0))
-            })
+            Ok(guest
+                .poll_wait(id, address, count as usize)?
+                .with_signal_mask(mask))
         })
+    }
+
+    /// Builds the wait for a `poll` call from the `count` entries (`struct pollfd`) at `address`.
+    fn poll_wait(&self, id: Id, address: u64, count: usize) -> Result<Wait, Abort> {
+        let tracee = self.threads[&id].tracee;
+        let mut entries = vec![[0; size_of::<libc::pollfd>()]; count];
+        tracee.read(address, entries.as_flattened_mut())?;
+        let mut files = Vec::new();
+        let mut has_invalid_fd = false;
+        for entry in &mut entries {
+            // The kernel normally clears `revents`, but it never sees a call that times out.
+            entry[offset_of!(libc::pollfd, revents)..].fill(0);
+            let Some((fd, events)) = parse_pollfd(*entry) else {
+                continue;
+            };
+            match self.descriptor(id, fd) {
+                Ok(file) => files.push((file, events)),
+                Err(error) if error.raw_os_error() == Some(libc::EBADF) => has_invalid_fd = true,
+                Err(error) => return Err(error.into()),
+            }
+        }
+        tracee.write(address, entries.as_flattened())?;
+
+        let wait = Wait::new(Event::Files(files.into()), Resume::Proceed);
+        if has_invalid_fd {
+            // Let the kernel execute the call right away. It reports `POLLNVAL` without blocking.
+            let deadline = self.clock.deadline_after(Duration::ZERO);
+            return Ok(wait.until(Some(deadline), Resume::Proceed));
+        }
+        Ok(wait.until(None, Resume::Return(0)))
     }
 
     pub(super) fn handle_select(&mut self, id: Id, call: Sysno) -> HandlerResult {
@@ -249,6 +249,14 @@ impl Guest {
             .or(timeout.map(|duration| self.clock.deadline_after(duration)));
         Ok(Transition::Wait(wait))
     }
+}
+
+/// Returns the descriptor and the events in a `struct pollfd`, or `None` for a negative descriptor.
+fn parse_pollfd(entry: [u8; size_of::<libc::pollfd>()]) -> Option<(u64, PollFlags)> {
+    let [fd @ .., events_0, events_1, _, _] = entry;
+    let fd = u64::try_from(i32::from_ne_bytes(fd)).ok()?;
+    let events = u16::from_ne_bytes([events_0, events_1]);
+    Some((fd, PollFlags::from_bits_retain(events)))
 }
 
 /// Returns the size in bytes of a `select` set with `nfds` descriptors.

@@ -9,6 +9,43 @@ use syscalls::Sysno;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, HandlerResult, Id, Resume, Transition, Wait};
 
+/// The arguments of a `wait4` or `waitid` call.
+struct WaitRequest {
+    /// The children to wait for, in the format of the `pid` argument of `wait4`.
+    selector: i32,
+    /// Where the kernel stores the `status` of `wait4`, or the `info` of `waitid`.
+    status_address: u64,
+    options: u64,
+    usage_address: u64,
+}
+
+impl WaitRequest {
+    fn parse(call: Sysno, arguments: [u64; 6]) -> Result<WaitRequest, Abort> {
+        if call == Sysno::wait4 {
+            let [pid, status_address, options, usage_address, ..] = arguments;
+            return Ok(WaitRequest {
+                selector: pid as i32,
+                status_address,
+                options,
+                usage_address,
+            });
+        }
+        let [id_type, pid, status_address, options, usage_address, _] = arguments;
+        let selector = match id_type as u32 {
+            libc::P_ALL => -1,
+            libc::P_PID => pid as i32,
+            libc::P_PGID => (pid as i32).wrapping_neg(),
+            _ => return Err(Abort::Errno(libc::EINVAL)),
+        };
+        Ok(WaitRequest {
+            selector,
+            status_address,
+            options,
+            usage_address,
+        })
+    }
+}
+
 impl Guest {
     /// Handles the calls that read or change the ID of a thread, process, process group or session. The supervisor
     /// emulates process groups, so the kernel never sees a change of group.
@@ -58,7 +95,7 @@ impl Guest {
             .threads
             .get(&(target as Id))
             .ok_or(Abort::Errno(libc::ESRCH))?;
-        let real_id = thread.tracee.0 as u64;
+        let real_id = thread.tracee.real_id() as u64;
         self.execute_call(
             id,
             Sysno::prlimit64,
@@ -84,16 +121,13 @@ impl Guest {
 
     /// Handles `wait4` and `waitid`.
     pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> HandlerResult {
-        // The signatures are `wait4(pid, status, options, usage)` and `waitid(id_type, pid, info, options, usage)`.
-        let (tracee, [a, b, c, d, e, _]) = self.tracee_and_arguments(id);
-        let (options, usage) = if call == Sysno::wait4 { (c, d) } else { (d, e) };
-        let selector = match (call, a as u32) {
-            (Sysno::wait4, _) => a as i32,
-            (_, libc::P_ALL) => -1,
-            (_, libc::P_PID) => b as i32,
-            (_, libc::P_PGID) => (b as i32).wrapping_neg(),
-            _ => return Err(Abort::Errno(libc::EINVAL)),
-        };
+        let (tracee, arguments) = self.tracee_and_arguments(id);
+        let WaitRequest {
+            selector,
+            status_address,
+            options,
+            usage_address,
+        } = WaitRequest::parse(call, arguments)?;
         let parent = self.thread(id).process;
         let mut children = self.processes_matching(parent, selector);
         children.retain(|child| self.processes[child].parent == parent);
@@ -110,29 +144,29 @@ impl Guest {
             }
             if call == Sysno::waitid {
                 // Zero the start of `info` to tell the caller that no child has exited.
-                tracee.write_words(c, [0; 4])?;
+                tracee.write_words(status_address, [0; 4])?;
             }
             return self.yield_now(id, Resume::Return(0));
         };
 
         // The kernel identifies a process by the ID of its main thread, the *leader*.
-        let real_id = self.processes[&child].leader.0 as u64;
+        let real_id = self.processes[&child].leader.real_id() as u64;
         let result = if call == Sysno::wait4 {
-            let result = self.execute_call(id, call, &[real_id, b, options, 0])?;
+            let result = self.execute_call(id, call, &[real_id, status_address, options, 0])?;
             if result > 0 { child.into() } else { result }
         } else {
-            let result =
-                self.execute_call(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
-            if result == 0 && c != 0 {
+            let arguments = [libc::P_PID.into(), real_id, status_address, options, 0];
+            let result = self.execute_call(id, call, &arguments)?;
+            if result == 0 && status_address != 0 {
                 // The kernel wrote real IDs and times to `info`. Replace them with virtual ones.
-                self.virtualize_stored_info(id, c)?;
+                self.virtualize_stored_info(id, status_address)?;
             }
             result
         };
         if options as i32 & libc::WNOWAIT == 0 {
             self.processes.remove(&child);
         }
-        tracee.write_words(usage, [0; size_of::<libc::rusage>() / 8])?;
+        tracee.write_words(usage_address, [0; size_of::<libc::rusage>() / 8])?;
         Ok(Transition::returning(result))
     }
 }

@@ -10,7 +10,9 @@ use syscalls::Sysno;
 
 use super::time::read_timespec;
 use crate::platform::guest::{EXTERNAL_PARENT_ID, FIRST_ID_RANGE, Guest};
-use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee};
+use crate::platform::kernel::tracee::{
+    SIGNAL_CODE_INDEX, SIGNAL_NUMBER_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee,
+};
 use crate::platform::thread::{
     Abort, Event, HandlerResult, Id, PendingSignals, Resume, Thread, Transition, Wait,
 };
@@ -42,6 +44,39 @@ fn read_info(tracee: Tracee, address: u64) -> io::Result<SignalInfo> {
     Ok(fields.map(i32::from_ne_bytes))
 }
 
+/// Reads the `siginfo_t` that a guest attaches to `signal`. Returns `None` if the kernel does not
+/// let a user process send its `si_code`. The kernel reserves `SI_TKILL` and all nonnegative codes.
+fn read_payload(tracee: Tracee, address: u64, signal: i32) -> io::Result<Option<SignalInfo>> {
+    let mut info = read_info(tracee, address)?;
+    info[SIGNAL_NUMBER_INDEX] = signal;
+    let code = info[SIGNAL_CODE_INDEX];
+    let is_allowed = code < 0 && code != libc::SI_TKILL;
+    Ok(is_allowed.then_some(info))
+}
+
+/// Rejects the job control signals and invalid signal numbers.
+fn check_sendable(signal: i32) -> Result<(), Abort> {
+    match signal {
+        libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
+            Err(unsupported_error(format!("job control (signal {signal})")).into())
+        }
+        0..=64 => Ok(()),
+        _ => Err(Abort::Errno(libc::EINVAL)),
+    }
+}
+
+/// Returns the error for a signal whose `target` matches none of the guest's processes or threads.
+fn missing_receiver_error(target: Id) -> Abort {
+    // An ID below the range of virtual IDs may belong to a real process outside the guest. `ESRCH`
+    // would tell the guest that the process is dead, and the guest might then delete that process's
+    // lock files.
+    if (1..FIRST_ID_RANGE.start).contains(&target) {
+        Abort::Errno(libc::EPERM)
+    } else {
+        Abort::Errno(libc::ESRCH)
+    }
+}
+
 /// A thread's pending, blocked and ignored signals, each as a bit mask.
 struct SignalMasks {
     pending: u64,
@@ -62,7 +97,7 @@ impl SignalMasks {
             // to interrupt a running thread. If the thread has since started to wait, the signal must not wake it.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !signal_bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
-            ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
+            ignored: mask("SigIgn:")? | (IGNORED_BY_DEFAULT & !mask("SigCgt:")?),
         })
     }
 }
@@ -75,7 +110,8 @@ impl Thread {
         }
         let wait = self.current_wait()?;
         let masks = SignalMasks::read(self.tracee)?;
-        if matches!(wait.event, Event::Signals(awaited_signals) if masks.pending & awaited_signals != 0)
+        if let Event::Signals(awaited_signals) = wait.event
+            && masks.pending & awaited_signals != 0
         {
             return Some(wait.on_event);
         }
@@ -108,35 +144,25 @@ impl Guest {
     /// Handles the system calls that send a signal. A guest can signal only its own processes.
     pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
-        // The target is normally the first argument. In `tgkill` and `rt_tgsigqueueinfo`, it is the second argument,
-        // after a process ID.
-        let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
+        // `tgkill` and `rt_tgsigqueueinfo` take a process ID before the target.
+        let target_index = match call {
+            Sysno::tgkill | Sysno::rt_tgsigqueueinfo => 1,
+            _ => 0,
+        };
         let target = arguments[target_index] as Id;
         let signal = arguments[target_index + 1] as i32;
         let is_for_process = matches!(call, Sysno::kill | Sysno::rt_sigqueueinfo);
-        let mut payload = None;
-        if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
-            let mut info = read_info(tracee, arguments[target_index + 2])?;
-            info[0] = signal;
-            // These calls attach a `siginfo_t` to the signal. Keep that payload only if the kernel lets a user process
-            // send its `si_code`. The kernel reserves `SI_TKILL` and all nonnegative codes for itself.
-            let code = info[SIGNAL_CODE_INDEX];
-            if code < 0 && code != libc::SI_TKILL {
-                payload = Some(info);
-            }
-        }
+        let payload = if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
+            read_payload(tracee, arguments[target_index + 2], signal)?
+        } else {
+            None
+        };
         // Signal 0 only tests whether a process exists. The guest's initial process sees the fake ID
         // `EXTERNAL_PARENT_ID` as its parent's ID. Pretend that this parent exists.
-        if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
+        if target == EXTERNAL_PARENT_ID && signal == 0 {
             return Ok(Transition::returning(0));
         }
-        match signal {
-            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
-                return Err(unsupported_error(format!("job control (signal {signal})")).into());
-            }
-            0..=64 => {}
-            _ => return Err(Abort::Errno(libc::EINVAL)),
-        }
+        check_sendable(signal)?;
         let sender = self.thread(id).process;
         let receivers = if is_for_process {
             self.processes_matching(sender, target)
@@ -144,15 +170,7 @@ impl Guest {
             Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
         };
         if receivers.is_empty() {
-            // An ID below the range of virtual IDs may belong to a real process outside the guest, so return `EPERM`
-            // for such an ID. `ESRCH` would tell the guest that the process is dead, and the guest might then delete
-            // that process's lock files.
-            let may_be_real_process = (1..FIRST_ID_RANGE.start).contains(&target);
-            return Err(Abort::Errno(if may_be_real_process {
-                libc::EPERM
-            } else {
-                libc::ESRCH
-            }));
+            return Err(missing_receiver_error(target));
         }
         if signal == 0 {
             return Ok(Transition::returning(0));
@@ -224,22 +242,33 @@ impl Guest {
         let info = tracee.signal_info()?;
         // The guest is configured so that reading the CPU's timestamp counter raises `SIGSEGV`. If such a read caused
         // this signal, emulate the instruction and suppress the signal.
-        if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
-            let registers = tracee.registers()?;
-            let mut instruction = [0; 4];
-            if tracee
-                .read(registers.instruction_pointer(), &mut instruction)
-                .is_ok()
-            {
-                let counter = self.clock.read(libc::CLOCK_MONOTONIC).as_nanos() as u64;
-                if let Some(registers) = registers.after_counter_read(instruction, counter) {
-                    tracee.set_registers(registers)?;
-                    return Ok(0);
-                }
-            }
+        if signal == libc::SIGSEGV
+            && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL
+            && self.emulate_counter_read(tracee)?
+        {
+            return Ok(0);
         }
         tracee.set_signal_info(self.virtualize_signal_info(id, info))?;
         Ok(signal)
+    }
+
+    /// Emulates the thread's next instruction if it reads the timestamp counter. Returns whether
+    /// it does.
+    fn emulate_counter_read(&self, tracee: Tracee) -> io::Result<bool> {
+        let registers = tracee.registers()?;
+        let mut instruction = [0; 4];
+        if tracee
+            .read(registers.instruction_pointer(), &mut instruction)
+            .is_err()
+        {
+            return Ok(false);
+        }
+        let counter = self.clock.read(libc::CLOCK_MONOTONIC).as_nanos() as u64;
+        let Some(registers) = registers.after_counter_read(instruction, counter) else {
+            return Ok(false);
+        };
+        tracee.set_registers(registers)?;
+        Ok(true)
     }
 
     /// Rewrites the `siginfo_t` at `address` in the guest's memory, so that it reveals no real IDs or CPU times.
@@ -255,11 +284,11 @@ impl Guest {
             // List the receiving process instead, because language runtimes check that a signal came from their own
             // process.
             info[SIGNAL_SENDER_INDEX] = self.threads[&id].process;
-        } else if info[0] == libc::SIGCHLD {
+        } else if info[SIGNAL_NUMBER_INDEX] == libc::SIGCHLD {
             let child = self
                 .processes
                 .iter()
-                .find(|(_, process)| process.leader.0 == info[SIGNAL_SENDER_INDEX]);
+                .find(|(_, process)| process.leader.real_id() == info[SIGNAL_SENDER_INDEX]);
             info[SIGNAL_SENDER_INDEX] = child.map_or(0, |(id, _)| *id);
             info[CPU_TIME_INDICES].fill(0);
         }

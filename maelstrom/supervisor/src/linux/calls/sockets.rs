@@ -24,7 +24,8 @@ impl Guest {
     /// Handles `connect`. A guest may not connect to an outside process, because that process would answer in real time
     /// instead of simulated time.
     pub(super) fn handle_connect(&mut self, id: Id) -> HandlerResult {
-        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
+        let file = self.descriptor(id, fd)?;
         let option = |name| socket::option(file.as_fd(), name);
         // There are three cases:
         // - A guest that has called `listen` may be connecting to itself, so its Unix sockets are allowed to connect.
@@ -51,10 +52,11 @@ impl Guest {
             return self.forward_with_unix_address(id, Sysno::bind);
         }
         let mut address = self.read_address(id)?;
-        let Some(port) = address[ADDRESS_DATA_OFFSET..].first_chunk_mut() else {
+        let Some(port_bytes) = address[ADDRESS_DATA_OFFSET..].first_chunk_mut() else {
             return Err(Abort::Errno(libc::EINVAL));
         };
-        let port = match u16::from_be_bytes(std::mem::take(port)) {
+        // Leave port 0 in the address, so that the kernel picks a free port.
+        let port = match u16::from_be_bytes(std::mem::take(port_bytes)) {
             0 => FIRST_EPHEMERAL_PORT.saturating_add(self.ports.len() as u16),
             port => port,
         };
@@ -92,7 +94,7 @@ impl Guest {
             return Ok(Transition::PROCEED);
         };
         let address = [family, real_path.as_os_str().as_bytes()].concat();
-        let fd = self.tracee_and_arguments(id).1[0];
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
         let arguments = [fd, self.copy_to_scratch(0, &address)?, address.len() as u64];
         self.execute_call(id, call, &arguments)
             .map(Transition::returning)

@@ -16,12 +16,17 @@ use crate::Error;
 use crate::platform::clock::Deadline;
 use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
-use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo};
+use crate::platform::kernel::tracee::{
+    SIGNAL_CODE_INDEX, SIGNAL_NUMBER_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee,
+};
 use crate::platform::system_error;
 use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
 /// The index of `si_value` in a [`SignalInfo`].
 const SIGNAL_VALUE_INDEX: usize = 6;
+
+/// The offset of `it_value` in `itimerspec` and `itimerval`. It follows `it_interval`.
+const VALUE_OFFSET: u64 = 16;
 
 /// Identifies a timer within its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,23 +72,30 @@ impl Timer {
             interval: Duration::ZERO,
         }
     }
+
+    /// Returns whether the timer increments the eventfd with this kernel ID.
+    fn has_eventfd(&self, kernel_id: u64) -> bool {
+        matches!(self.action, Action::Eventfd(id) if id == kernel_id)
+    }
 }
 
 /// All timers of a guest, keyed by the owning process and the timer's ID.
 #[derive(Default)]
-pub struct Timers(BTreeMap<(Id, TimerId), Timer>);
+pub struct Timers {
+    by_key: BTreeMap<(Id, TimerId), Timer>,
+}
 
 impl Timers {
     pub fn deadlines(&self) -> impl Iterator<Item = Deadline> {
-        self.0.values().filter_map(|timer| timer.deadline)
+        self.by_key.values().filter_map(|timer| timer.deadline)
     }
 
     pub fn remove_all(&mut self, process: Id) {
-        self.0.retain(|(owner, _), _| *owner != process);
+        self.by_key.retain(|(owner, _), _| *owner != process);
     }
 
     pub fn remove_posix_timers(&mut self, process: Id) {
-        self.0.retain(|(owner, timer_id), _| {
+        self.by_key.retain(|(owner, timer_id), _| {
             *owner != process || !matches!(timer_id, TimerId::Posix(_))
         });
     }
@@ -111,7 +123,7 @@ impl Guest {
     pub(in crate::platform) fn fire_timers(&mut self) -> Result<(), Error> {
         let now = self.clock.now();
         let mut expirations = Vec::new();
-        for (key, timer) in &mut self.timers.0 {
+        for (key, timer) in &mut self.timers.by_key {
             let Some(deadline) = timer.deadline.take_if(|end| self.clock.has_expired(*end)) else {
                 continue;
             };
@@ -137,17 +149,18 @@ impl Guest {
         match (action, timer_id) {
             (Action::Signal { info, thread }, _) => {
                 let target = thread.and_then(|id| self.threads.get(&id));
-                // Drop the signal if it is meant for a thread that has exited.
-                if target.is_some() == thread.is_some() {
+                let has_target_exited = thread.is_some() && target.is_none();
+                if !has_target_exited {
                     let leader = self.processes[&process].leader;
                     leader.queue_signal(target.map(|thread| thread.tracee), info)?;
                     self.record_signal(process);
                 }
             }
             (Action::Eventfd(expected_id), TimerId::Timerfd(fd)) => {
-                match self.find_eventfd(process, fd, expected_id) {
-                    Some(file) => drop(rustix::io::write(&file, &count.to_ne_bytes())?),
-                    None => drop(self.timers.0.remove(&key)),
+                if let Some(file) = self.find_eventfd(process, fd, expected_id) {
+                    rustix::io::write(&file, &count.to_ne_bytes())?;
+                } else {
+                    self.timers.by_key.remove(&key);
                 }
             }
             _ => {}
@@ -162,14 +175,14 @@ impl Guest {
             let file = self.descriptor(process, fd).ok()?;
             (eventfd_id(&file) == Some(expected_id)).then_some(file)
         };
-        duplicate_if_matching(fd as u64).or_else(|| {
-            let leader = self.processes[&process].leader;
-            std::fs::read_dir(format!("/proc/{}/fd", leader.0))
-                .ok()?
-                .find_map(|entry| {
-                    duplicate_if_matching(entry.ok()?.file_name().to_str()?.parse().ok()?)
-                })
-        })
+        if let Some(file) = duplicate_if_matching(fd as u64) {
+            return Some(file);
+        }
+        let leader = self.processes[&process].leader;
+        std::fs::read_dir(format!("/proc/{}/fd", leader.real_id()))
+            .ok()?
+            .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok())
+            .find_map(duplicate_if_matching)
     }
 
     /// Creates the alarm timer of the calling process if it does not exist yet. Returns the timer's key in `Timers`.
@@ -177,21 +190,21 @@ impl Guest {
         let key = (self.thread(id).process, TimerId::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
         self.timers
-            .0
+            .by_key
             .entry(key)
             .or_insert(Timer::new(libc::CLOCK_MONOTONIC, action));
         key
     }
 
     pub(super) fn handle_alarm_call(&mut self, id: Id) -> HandlerResult {
-        let value = Duration::from_secs((self.tracee_and_arguments(id).1[0] as u32).into());
+        let (_, [delay_seconds, ..]) = self.tracee_and_arguments(id);
+        let value = Duration::from_secs((delay_seconds as u32).into());
         let key = self.ensure_alarm_timer(id);
         let [_, remaining] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
         // Linux rounds the remaining time to the nearest second, but never reports zero for an armed timer.
         let seconds = remaining.as_secs_f64().round() as i64;
-        Ok(Transition::returning(
-            seconds.max((!remaining.is_zero()).into()),
-        ))
+        let minimum = if remaining.is_zero() { 0 } else { 1 };
+        Ok(Transition::returning(seconds.max(minimum)))
     }
 
     /// Handles `setitimer` and `getitimer`.
@@ -202,7 +215,7 @@ impl Guest {
         let mut result_address = second;
         if call == Sysno::setitimer {
             let interval = read_timeval(tracee, second)?.ok_or(Abort::Errno(libc::EFAULT))?;
-            let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
+            let value = read_timeval(tracee, second + VALUE_OFFSET)?.unwrap_or_default();
             setting = Some(Setting::relative(interval, value));
             result_address = third;
         }
@@ -224,7 +237,7 @@ impl Guest {
         let mut timer_id = 0;
         while self
             .timers
-            .0
+            .by_key
             .contains_key(&(process, TimerId::Posix(timer_id)))
         {
             timer_id += 1;
@@ -237,29 +250,20 @@ impl Guest {
         } else if sigevent_address == 0 {
             signal_action(libc::SIGALRM, timer_id, timer_id as u64, None)
         } else {
-            let [value, signal_and_method, thread] = tracee.read_words(sigevent_address)?;
-            let signal = signal_and_method as i32;
-            match (signal_and_method >> 32) as i32 {
-                libc::SIGEV_NONE => Action::Nothing,
-                _ if !(1..=64).contains(&signal) => return Err(Abort::Errno(libc::EINVAL)),
-                libc::SIGEV_THREAD_ID => signal_action(signal, timer_id, value, Some(thread as Id)),
-                _ => signal_action(signal, timer_id, value, None),
-            }
+            read_sigevent(tracee, sigevent_address, timer_id)?
         };
         tracee.write_i32(result_address, timer_id)?;
         let key = (process, TimerId::Posix(timer_id));
-        self.timers.0.insert(key, Timer::new(clock, action));
+        self.timers.by_key.insert(key, Timer::new(clock, action));
         Ok(Transition::returning(0))
     }
 
     pub(super) fn handle_posix_timer(&mut self, id: Id, call: Sysno) -> HandlerResult {
-        let key = (
-            self.thread(id).process,
-            TimerId::Posix(self.tracee_and_arguments(id).1[0] as i32),
-        );
+        let (_, [timer_id, ..]) = self.tracee_and_arguments(id);
+        let key = (self.thread(id).process, TimerId::Posix(timer_id as i32));
         match call {
             Sysno::timer_getoverrun => Ok(Transition::returning(0)),
-            Sysno::timer_delete => match self.timers.0.remove(&key) {
+            Sysno::timer_delete => match self.timers.by_key.remove(&key) {
                 Some(_) => Ok(Transition::returning(0)),
                 None => Err(Abort::Errno(libc::EINVAL)),
             },
@@ -267,34 +271,37 @@ impl Guest {
         }
     }
 
-    pub(super) fn handle_timerfd(&mut self, id: Id, call: Sysno) -> HandlerResult {
-        let (_, [first, flags, ..]) = self.tracee_and_arguments(id);
+    pub(super) fn create_timerfd(&mut self, id: Id) -> HandlerResult {
+        let (_, [clock, flags, ..]) = self.tracee_and_arguments(id);
         let process = self.thread(id).process;
-        if call == Sysno::timerfd_create {
-            let fd = self.execute_call(id, Sysno::eventfd2, &[0, flags])?;
-            if fd >= 0 {
-                let file = self.descriptor(id, fd as u64)?;
-                let action = Action::Eventfd(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
-                // The kernel reuses the IDs of closed eventfds. If an older timer has the same kernel ID, its eventfd
-                // has been closed, so remove that timer.
-                self.timers.0.retain(|_, timer| {
-                    !matches!((timer.action, action), (Action::Eventfd(a), Action::Eventfd(b)) if a == b)
-                });
-                let key = (process, TimerId::Timerfd(fd as i32));
-                self.timers.0.insert(key, Timer::new(first as i32, action));
-            }
-            return Ok(Transition::returning(fd));
+        let fd = self.execute_call(id, Sysno::eventfd2, &[0, flags])?;
+        if fd >= 0 {
+            let file = self.descriptor(id, fd as u64)?;
+            let kernel_id = eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?;
+            // The kernel reuses the IDs of closed eventfds. If an older timer has the same kernel
+            // ID, its eventfd has been closed, so remove that timer.
+            self.timers
+                .by_key
+                .retain(|_, timer| !timer.has_eventfd(kernel_id));
+            let key = (process, TimerId::Timerfd(fd as i32));
+            let timer = Timer::new(clock as i32, Action::Eventfd(kernel_id));
+            self.timers.by_key.insert(key, timer);
         }
+        Ok(Transition::returning(fd))
+    }
 
-        let file = self.descriptor(id, first)?;
-        let kernel_id = eventfd_id(&file);
+    /// Handles `timerfd_settime` and `timerfd_gettime`.
+    pub(super) fn handle_timerfd(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (_, [fd, ..]) = self.tracee_and_arguments(id);
+        let file = self.descriptor(id, fd)?;
+        let kernel_id = eventfd_id(&file).ok_or(Abort::Errno(libc::EINVAL))?;
         // Find the timer by its kernel ID instead of its descriptor. The descriptor may be a duplicate, or may have
         // been inherited from another process.
         let key = self
             .timers
-            .0
+            .by_key
             .iter()
-            .find(|(_, timer)| matches!(timer.action, Action::Eventfd(other_id) if Some(other_id) == kernel_id))
+            .find(|(_, timer)| timer.has_eventfd(kernel_id))
             .map(|(key, _)| *key)
             .ok_or(Abort::Errno(libc::EINVAL))?;
         let is_settime = call == Sysno::timerfd_settime;
@@ -314,7 +321,7 @@ impl Guest {
             result_address = old;
             setting = Some(Setting {
                 interval: read_timespec(tracee, new)?.ok_or(Abort::Errno(libc::EFAULT))?,
-                value: read_timespec(tracee, new + 16)?.unwrap_or_default(),
+                value: read_timespec(tracee, new + VALUE_OFFSET)?.unwrap_or_default(),
                 is_absolute: second as i32 & libc::TIMER_ABSTIME != 0,
             });
         }
@@ -333,7 +340,7 @@ impl Guest {
         let clock = &self.clock;
         let timer = self
             .timers
-            .0
+            .by_key
             .get_mut(&key)
             .ok_or(Abort::Errno(libc::EINVAL))?;
         let remaining = timer
@@ -360,9 +367,24 @@ impl Guest {
     }
 }
 
+/// Reads a `struct sigevent`, and returns the action that it requests for a POSIX timer.
+fn read_sigevent(tracee: Tracee, address: u64, timer_id: i32) -> Result<Action, Abort> {
+    let [value, signal_and_method, thread] = tracee.read_words(address)?;
+    let signal = signal_and_method as i32;
+    let method = (signal_and_method >> 32) as i32;
+    if method == libc::SIGEV_NONE {
+        return Ok(Action::Nothing);
+    }
+    if !(1..=64).contains(&signal) {
+        return Err(Abort::Errno(libc::EINVAL));
+    }
+    let thread = (method == libc::SIGEV_THREAD_ID).then_some(thread as Id);
+    Ok(signal_action(signal, timer_id, value, thread))
+}
+
 fn signal_action(signal: i32, timer_id: i32, value: u64, thread: Option<Id>) -> Action {
     let mut info = SignalInfo::default();
-    info[0] = signal;
+    info[SIGNAL_NUMBER_INDEX] = signal;
     info[SIGNAL_CODE_INDEX] = libc::SI_TIMER;
     // For a timer signal, the sender field (`si_pid`) holds the timer's ID (`si_timerid`).
     info[SIGNAL_SENDER_INDEX] = timer_id;

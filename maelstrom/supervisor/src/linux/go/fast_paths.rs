@@ -48,15 +48,16 @@ impl Guest {
     pub(in crate::platform) fn install_fast_path(&mut self, id: Id) -> io::Result<()> {
         let thread = &self.threads[&id];
         let call_site_end = thread.registers.instruction_pointer();
-        let process = self.processes.get_mut(&thread.process);
-        if !process.is_some_and(|process| process.inspected_call_sites.insert(call_site_end)) {
+        let Some(process) = self.processes.get_mut(&thread.process) else {
+            return Ok(());
+        };
+        let is_new_site = process.inspected_call_sites.insert(call_site_end);
+        if !is_new_site {
             return Ok(());
         }
         let mut code = [0; arch::CALL_SITE_SIZE];
-        if thread
-            .tracee
-            .read(call_site_end - code.len() as u64, &mut code)
-            .is_ok()
+        let code_address = call_site_end - code.len() as u64;
+        if thread.tracee.read(code_address, &mut code).is_ok()
             && let Some((address, patch)) = arch::fast_path_patch(&code, call_site_end)
         {
             thread.tracee.patch(address, &patch)?;

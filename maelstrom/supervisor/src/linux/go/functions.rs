@@ -15,6 +15,22 @@ const TABLE_SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 /// The magic numbers that can start the table: -16 in Go 1.18 and 1.19, and -15 since Go 1.20.
 const MAGIC_NUMBERS: [i32; 2] = [-16, -15];
 
+/// The table's header consists of fields of this many bytes. The next four constants are indices
+/// of such fields.
+const HEADER_FIELD_SIZE: usize = 8;
+/// The number of functions.
+const FUNCTION_COUNT_FIELD: usize = 1;
+/// The address at which the Go code starts, or 0 if that address was not recorded.
+const CODE_START_FIELD: usize = 3;
+/// The offset of the function names.
+const NAMES_FIELD: usize = 4;
+/// The offset of an array with one entry per function.
+const ENTRIES_FIELD: usize = 8;
+
+const WORD_SIZE: usize = 4;
+/// An entry holds two words: the offset of the function's code and the offset of its metadata.
+const ENTRY_SIZE: usize = 2 * WORD_SIZE;
+
 /// The name prefixes of *internal* functions. The supervisor does not pause goroutines at the atomic instructions in
 /// these functions, because those instructions do not protect the application's data.
 const INTERNAL_PREFIXES: [&str; 9] = [
@@ -68,41 +84,55 @@ impl Function {
 
 /// Returns the functions of a program, or `None` if it was not built with Go 1.18 or later.
 pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
-    let table = TABLE_SECTIONS
-        .iter()
-        .find_map(|name| Some(binary.section(name)?.1.to_vec()))?;
-    i32_at(&table, 0).filter(|magic| MAGIC_NUMBERS.contains(magic))?;
-    let header_field = |number: usize| {
-        Some(usize::from_ne_bytes(
-            *table.get(8 * number..)?.first_chunk()?,
-        ))
+    let table = TABLE_SECTIONS.iter().find_map(|name| {
+        let (_, contents) = binary.section(name)?;
+        Some(contents.to_vec())
+    })?;
+    if !MAGIC_NUMBERS.contains(&i32_at(&table, 0)?) {
+        return None;
+    }
+    let count = header_field(&table, FUNCTION_COUNT_FIELD)?;
+    let recorded_start = header_field(&table, CODE_START_FIELD)? as u64;
+    let names = table.get(header_field(&table, NAMES_FIELD)?..)?;
+    let entries = table.get(header_field(&table, ENTRIES_FIELD)?..)?;
+    let mut functions = (0..count)
+        .map(|index| read_function(entries, names, index))
+        .collect::<Option<Vec<_>>>()?;
+
+    let start = if recorded_start == 0 {
+        code_start(binary, &functions)?
+    } else {
+        recorded_start
     };
-    // The header consists of 8-byte fields. Field 1 is the number of functions. Field 3 is the address at which the Go
-    // code starts, or 0 if that address was not recorded. Field 4 is the offset of the function names. Field 8 is the
-    // offset of an array with one entry per function.
-    let count = header_field(1)?;
-    let recorded_start = header_field(3)? as u64;
-    let names = table.get(header_field(4)?..)?;
-    let function_entries = table.get(header_field(8)?..)?;
-    // Each entry holds two 4-byte words: the offset of the function's code and the offset of its metadata. The second
-    // word of the metadata is the offset of the function's name.
-    let word_at = |offset| usize::try_from(i32_at(function_entries, offset)?).ok();
-    let function_at = |number: usize| {
-        let name = names.get(word_at(word_at(8 * number + 4)? + 4)?..)?;
-        let name = CStr::from_bytes_until_nul(name).ok()?;
-        Some(Function {
-            name: name.to_string_lossy().into_owned(),
-            code: word_at(8 * number)? as u64..word_at(8 * number + 8)? as u64,
-        })
-    };
-    let mut functions: Vec<Function> = (0..count).map(function_at).collect::<Option<_>>()?;
-    let start = Some(recorded_start)
-        .filter(|start| *start != 0)
-        .or_else(|| code_start(binary, &functions))?;
     for Function { code, .. } in &mut functions {
         *code = start + code.start..start + code.end;
     }
     Some(functions)
+}
+
+fn header_field(table: &[u8], index: usize) -> Option<usize> {
+    let bytes = table.get(HEADER_FIELD_SIZE * index..)?.first_chunk()?;
+    Some(usize::from_ne_bytes(*bytes))
+}
+
+/// Reads the function at `index`. Its address range is relative to the start of the Go code.
+fn read_function(entries: &[u8], names: &[u8], index: usize) -> Option<Function> {
+    let entry = ENTRY_SIZE * index;
+    let metadata = word_at(entries, entry + WORD_SIZE)?;
+    // The second word of the metadata is the offset of the function's name.
+    let name_offset = word_at(entries, metadata + WORD_SIZE)?;
+    let name = CStr::from_bytes_until_nul(names.get(name_offset..)?).ok()?;
+    // A function ends where the next one starts.
+    let start = word_at(entries, entry)?;
+    let end = word_at(entries, entry + ENTRY_SIZE)?;
+    Some(Function {
+        name: name.to_string_lossy().into_owned(),
+        code: start as u64..end as u64,
+    })
+}
+
+fn word_at(bytes: &[u8], offset: usize) -> Option<usize> {
+    usize::try_from(i32_at(bytes, offset)?).ok()
 }
 
 /// Returns the address at which the Go code starts. This is the fallback for a table that does not record the address.

@@ -25,7 +25,9 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
 /// The ID of the monitor thread, once it has been identified.
 #[derive(Default)]
-pub struct Monitor(Option<Id>);
+pub struct Monitor {
+    id: Option<Id>,
+}
 
 impl Guest {
     /// Tries to identify the monitor thread when thread `id` starts a sleep. The monitor is assumed to be the first
@@ -37,7 +39,7 @@ impl Guest {
         if let Some(poller) = &mut self.poller
             && length == Duration::from_nanos(SHORT_SLEEP_NANOS.into())
         {
-            poller.monitor.0.get_or_insert(id);
+            poller.monitor.id.get_or_insert(id);
         }
     }
 
@@ -45,10 +47,12 @@ impl Guest {
     /// thread, the result includes any extension of its sleep.
     pub(in crate::platform) fn wait_deadline(&self, id: Id, thread: &Thread) -> Option<Deadline> {
         let deadline = thread.current_wait()?.deadline?;
-        let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
+        let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.id);
         let is_extended = monitor == Some(id)
             && thread.registers.call() == Some(Sysno::nanosleep)
-            && (self.threads.iter())
+            && self
+                .threads
+                .iter()
                 .all(|(other, thread)| *other == id || is_waiting_for_work(thread));
         if is_extended {
             return Some(Deadline::Virtual(

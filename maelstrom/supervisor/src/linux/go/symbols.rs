@@ -20,12 +20,15 @@ impl Function {
     /// Looks up functions by name in the tracee's executable. The executable must be a Go program with a symbol table
     /// and a fixed load address. Returns `None` for any other executable, or if a function is missing.
     pub fn find<const N: usize>(tracee: Tracee, names: [&str; N]) -> Option<[Function; N]> {
-        let file = File::open(format!("/proc/{}/exe", tracee.0)).ok()?;
+        let file = File::open(format!("/proc/{}/exe", tracee.real_id())).ok()?;
         let mut program = ElfStream::<NativeEndian, _>::open_stream(file).ok()?;
         if program.ehdr.e_type != elf::abi::ET_EXEC {
             return None;
         }
-        program.section_header_by_name(".go.buildinfo").ok()??;
+        let is_go_program = matches!(program.section_header_by_name(".go.buildinfo"), Ok(Some(_)));
+        if !is_go_program {
+            return None;
+        }
         let (symbols, strings) = program.symbol_table().ok()??;
         let find = |name: &str| {
             let symbol = symbols.iter().find(|symbol| {

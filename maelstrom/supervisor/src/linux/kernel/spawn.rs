@@ -14,6 +14,8 @@ use crate::platform::denied_error;
 /// The child process can report a failure only as a single error number. To identify which setup step failed, the child
 /// reports `step * STEP_FACTOR + errno`.
 const STEP_FACTOR: i32 = 10_000;
+const PERSONALITY_STEP: i32 = 1;
+const PTRACE_STEP: i32 = 2;
 
 /// Locked for writing from `fork` until `execve`. During that time, the child holds copies of this process's file
 /// descriptors.
@@ -56,10 +58,10 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
         setrlimit(Resource::Nofile, file_limit)?;
         // SAFETY: `personality` takes no pointer.
         check_errno(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) })
-            .map_err(tag_with_step(1))?;
+            .map_err(tag_with_step(PERSONALITY_STEP))?;
         // SAFETY: `PTRACE_TRACEME` ignores the other arguments.
         check_errno(unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0usize, 0usize) })
-            .map_err(tag_with_step(2))?;
+            .map_err(tag_with_step(PTRACE_STEP))?;
         Ok(())
     };
     // SAFETY: `prepare_child` only makes system calls. It does not allocate or lock.
@@ -70,8 +72,8 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
         let code = error.raw_os_error().unwrap_or(0);
         let source = io::Error::from_raw_os_error(code % STEP_FACTOR);
         match code / STEP_FACTOR {
-            1 => denied_error("personality(ADDR_NO_RANDOMIZE)")(source),
-            2 => denied_error("ptrace")(source),
+            PERSONALITY_STEP => denied_error("personality(ADDR_NO_RANDOMIZE)")(source),
+            PTRACE_STEP => denied_error("ptrace")(source),
             _ => Error::Spawn(error),
         }
     })

@@ -10,6 +10,8 @@ use crate::platform::arch::Registers;
 
 /// A `siginfo_t`, viewed as an array of 32-bit fields.
 pub type SignalInfo = [i32; 32];
+/// The index of `si_signo` in a `SignalInfo`.
+pub const SIGNAL_NUMBER_INDEX: usize = 0;
 /// The index of `si_code` in a `SignalInfo`.
 pub const SIGNAL_CODE_INDEX: usize = 2;
 /// The index of the sender's process ID (`si_pid`) in a `SignalInfo`.
@@ -42,6 +44,11 @@ pub enum Stop {
 pub struct Tracee(pub i32);
 
 impl Tracee {
+    /// Returns the kernel's ID of the thread.
+    pub fn real_id(self) -> i32 {
+        self.0
+    }
+
     /// Makes a ptrace request.
     ///
     /// # Safety
@@ -169,7 +176,7 @@ impl Tracee {
     /// Sends a signal with a payload to `thread`, or to the whole process if `thread` is `None`. `self` must be the
     /// process's main thread.
     pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
-        let signal = info[0];
+        let signal = info[SIGNAL_NUMBER_INDEX];
         let info = &raw const info;
         // SAFETY: both calls read 128 bytes from `info`.
         check_errno(unsafe {

@@ -76,7 +76,8 @@ impl Guest {
             return;
         }
         let tracee = self.thread(id).tracee;
-        if !std::mem::replace(&mut self.breakpoints(id).has_searched, true) {
+        if !self.breakpoints(id).has_searched {
+            self.breakpoints(id).has_searched = true;
             let points = self.shared.sync_points.borrow_mut().find_in_process(tracee);
             for (address, point) in points {
                 self.breakpoints(id).add(tracee, address, point);

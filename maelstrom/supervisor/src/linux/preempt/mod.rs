@@ -126,7 +126,7 @@ impl Guest {
     /// If the guest has written to standard output, allows pauses from now on.
     pub(super) fn begin_preemption_after_output(&mut self) {
         if let Some(preemption) = &mut self.preemption {
-            preemption.has_begun |= !self.streams.outputs[0].bytes.is_empty();
+            preemption.has_begun |= self.streams.has_buffered_stdout();
         }
     }
 

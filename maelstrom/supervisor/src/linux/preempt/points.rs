@@ -73,16 +73,11 @@ impl SyncPointCache {
             } else {
                 continue;
             };
-            let to_mapped_address = |(offset, point): &(u64, SyncPoint)| {
-                let address = mapping.addresses.start + offset.checked_sub(mapping.offset)?;
-                (address < mapping.addresses.end).then_some((address, *point))
-            };
-            points.extend(
-                self.find_in_file(path)
-                    .into_iter()
-                    .flatten()
-                    .filter_map(to_mapped_address),
-            );
+            for &(offset, point) in self.find_in_file(path).unwrap_or_default() {
+                if let Some(address) = mapping.address_of(offset) {
+                    points.push((address, point));
+                }
+            }
         }
         points
     }
@@ -108,12 +103,23 @@ struct Mapping<'a> {
     path: &'a Path,
 }
 
+impl Mapping<'_> {
+    /// Returns the address of a file offset, or `None` if the offset is outside this mapping.
+    fn address_of(&self, offset: u64) -> Option<u64> {
+        let address = self.addresses.start + offset.checked_sub(self.offset)?;
+        (address < self.addresses.end).then_some(address)
+    }
+}
+
 /// Parses a line of `/proc/PID/maps`. Returns `None` if the mapping is not executable code from a file.
 fn parse_code_mapping(line: &str) -> Option<Mapping<'_>> {
     let parse_hex = |digits| u64::from_str_radix(digits, 16).ok();
     let mut fields = line.split(' ');
     let (start, end) = fields.next()?.split_once('-')?;
-    fields.next().filter(|permissions| *permissions == "r-xp")?;
+    let permissions = fields.next()?;
+    if permissions != "r-xp" {
+        return None;
+    }
     Some(Mapping {
         addresses: parse_hex(start)?..parse_hex(end)?,
         offset: parse_hex(fields.next()?)?,
@@ -173,16 +179,19 @@ fn addresses_around_atomics(
     functions: impl Iterator<Item = Range<u64>>,
 ) -> Option<Vec<u64>> {
     let (text_address, text) = binary.section(".text")?;
-    let addresses_in_function = |function: Range<u64>| {
-        let [start_offset, end_offset] = [function.start, function.end]
-            .map(|address| address.wrapping_sub(text_address) as usize);
-        let offsets = arch::points_around_atomics(text.get(start_offset..end_offset)?)?.into_iter();
-        Some(offsets.map(move |offset| function.start + offset as u64))
-    };
-    Some(
-        functions
-            .filter_map(addresses_in_function)
-            .flatten()
-            .collect(),
-    )
+    let mut addresses = Vec::new();
+    for function in functions {
+        let start = function.start.wrapping_sub(text_address) as usize;
+        let end = function.end.wrapping_sub(text_address) as usize;
+        if let Some(code) = text.get(start..end)
+            && let Some(offsets) = arch::points_around_atomics(code)
+        {
+            addresses.extend(
+                offsets
+                    .into_iter()
+                    .map(|offset| function.start + offset as u64),
+            );
+        }
+    }
+    Some(addresses)
 }

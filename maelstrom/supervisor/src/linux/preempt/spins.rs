@@ -56,7 +56,7 @@ impl Guest {
             };
             let other_may_hold_lock = self.active_pauses().next().is_some()
                 || self.threads.iter().any(is_other_ready_thread);
-            // The watchdog's `Computing` alarm interrupts a thread that has been running for a while.
+            // The `PossibleSpin` alarm interrupts a thread that has been running for a while.
             self.shared
                 .watchdog
                 .set_spin_alarm_enabled(other_may_hold_lock);
