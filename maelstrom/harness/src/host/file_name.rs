@@ -32,7 +32,7 @@ fn file_name(name: &str, keeps_uppercase: bool) -> String {
     let mut file_name = String::with_capacity(name.len());
     for (position, byte) in name.bytes().enumerate() {
         let is_kept_letter =
-            byte.is_ascii_lowercase() || keeps_uppercase && byte.is_ascii_uppercase();
+            byte.is_ascii_lowercase() || (keeps_uppercase && byte.is_ascii_uppercase());
         let is_safe = is_kept_letter || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
         if is_safe || (byte == b'.' && position > 0) {
             file_name.push(char::from(byte));

@@ -24,10 +24,11 @@ impl LineBuffer {
                 bytes = rest;
                 continue;
             }
-            let end = memchr2(b'\n', b'\r', bytes);
-            self.buffer
-                .extend_from_slice(&bytes[..end.unwrap_or(bytes.len())]);
-            let Some(end) = end else { break };
+            let Some(end) = memchr2(b'\n', b'\r', bytes) else {
+                self.buffer.extend_from_slice(bytes);
+                break;
+            };
+            self.buffer.extend_from_slice(&bytes[..end]);
             lines.push(decode(std::mem::take(&mut self.buffer)));
             self.follows_carriage_return = bytes[end] == b'\r';
             bytes = &bytes[end + 1..];

@@ -115,7 +115,9 @@ impl Outputs {
     pub fn push_stdout(&mut self, node: usize, bytes: &[u8]) -> Result<Vec<String>> {
         let lines = self.update_output(node, |output| output.stdout.push(bytes));
         let output = &mut self.nodes[node];
-        let overlong_line = (lines.iter().map(String::as_bytes))
+        let overlong_line = lines
+            .iter()
+            .map(String::as_bytes)
             .chain([output.stdout.unfinished()])
             .find(|line| LINE_BYTES.is_exceeded_by(line.len()));
         if let Some(line) = overlong_line {

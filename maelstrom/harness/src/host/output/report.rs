@@ -1,11 +1,13 @@
 //! Formats the report for a node that exited unexpectedly.
 
+use std::collections::VecDeque;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use signal_hook::low_level::signal_name;
 
 use super::NodeOutput;
+use super::log::NodeLog;
 use super::traces::TraceDetector;
 
 /// The maximum number of stdout lines to show once a node has sent messages. They are printed after the stderr lines, so
@@ -20,35 +22,54 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
         "Node {name} {} before the test was over.",
         describe_status(status)
     );
-    report.extend(likely_cause(&log.trace_detector).map(|cause| format!(" {cause}")));
-    report.extend(hint.map(|hint| format!("\n{hint}")));
-    if log.recent_lines.is_empty() {
-        // `log` is the node's stderr. It may have content even though `recent_lines` is empty, because `recent_lines`
-        // omits state reports and copies of protocol messages.
-        report += if log.is_empty() {
-            "\nIt wrote nothing to stderr."
-        } else {
-            "\nIt logged only messages and states."
-        };
-    } else {
-        report += "\nIts last lines on stderr, apart from messages and states:";
-        report.extend(log.recent_lines.iter().map(|line| format!("\n  {line}")));
+    if let Some(cause) = likely_cause(&log.trace_detector) {
+        report += &format!(" {cause}");
     }
-    let stdout = &output.recent_stdout;
-    if stdout.is_empty() {
-        report += "\nIt wrote nothing to stdout.";
-    } else {
-        report += "\nIts last lines on stdout:";
-        // Maven and tsc print a compiler's errors on stdout, and follow them with a summary.
-        let has_message = stdout.iter().any(|line| line.starts_with('{'));
-        let excess = stdout.len().saturating_sub(MAX_STDOUT_LINES);
-        let recent_lines = stdout.iter().skip(if has_message { excess } else { 0 });
-        report.extend(recent_lines.map(|line| format!("\n  {line}")));
+    if let Some(hint) = hint {
+        report += &format!("\n{hint}");
     }
+    report += &describe_stderr(log);
+    report += &describe_stdout(&output.recent_stdout);
     if let Some(path) = log.path() {
         report += &format!("\nIts log is {}.", path.display());
     }
     report
+}
+
+fn describe_stderr(log: &NodeLog) -> String {
+    if log.recent_lines.is_empty() {
+        // The log may still have content, because `recent_lines` omits state reports and copies of
+        // protocol messages.
+        return if log.is_empty() {
+            "\nIt wrote nothing to stderr.".to_owned()
+        } else {
+            "\nIt logged only messages and states.".to_owned()
+        };
+    }
+    let mut text = "\nIts last lines on stderr, apart from messages and states:".to_owned();
+    for line in &log.recent_lines {
+        text += &format!("\n  {line}");
+    }
+    text
+}
+
+fn describe_stdout(lines: &VecDeque<String>) -> String {
+    if lines.is_empty() {
+        return "\nIt wrote nothing to stdout.".to_owned();
+    }
+    // Show all lines if none is a message. Maven and tsc print a compiler's errors on stdout, and
+    // follow them with a summary.
+    let has_message = lines.iter().any(|line| line.starts_with('{'));
+    let skipped_count = if has_message {
+        lines.len().saturating_sub(MAX_STDOUT_LINES)
+    } else {
+        0
+    };
+    let mut text = "\nIts last lines on stdout:".to_owned();
+    for line in lines.iter().skip(skipped_count) {
+        text += &format!("\n  {line}");
+    }
+    text
 }
 
 /// Infers the likely cause of a crash from a node's stderr, and returns it as a sentence.

@@ -71,8 +71,10 @@ pub(crate) fn stack_traces_in_log(log: impl BufRead) -> Option<(u64, String)> {
 /// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]
 pub(super) struct TraceDetector {
-    /// The number of traces, and a one-line summary of the first trace. This is `None` if no trace has been found.
-    count_and_first_summary: Option<(u64, String)>,
+    /// The number of traces so far.
+    count: u64,
+    /// A one-line summary of the first trace, or `None` if no trace has been found.
+    first_summary: Option<String>,
     /// The line that raised the first exception.
     first_place: Option<Place>,
     /// The line that raised the latest exception.
@@ -120,6 +122,14 @@ impl TraceDetector {
             self.latest_summary = Some(self.last_unindented_line.clone());
         }
         let is_indented = line.starts_with([' ', '\t']);
+        self.track_trace(line, is_indented);
+        if !is_indented && !is_echo {
+            self.record_unindented_line(line);
+        }
+    }
+
+    /// Begins, continues or ends a trace, depending on `line`.
+    fn track_trace(&mut self, line: &str, is_indented: bool) {
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
         let is_stack_frame =
             is_indented && line.trim_start().starts_with("at ") && line.contains(['(', ':']);
@@ -145,29 +155,34 @@ impl TraceDetector {
         }
         if self.is_in_trace {
             Place::update(&mut self.latest_place, line);
-            if matches!(self.count_and_first_summary, Some((1, _))) {
+            if self.count == 1 {
                 self.first_place.clone_from(&self.latest_place);
             }
         }
+    }
+
+    /// Stores `line` in `last_unindented_line`, unless it is empty, a state report or usage text.
+    fn record_unindented_line(&mut self, line: &str) {
         let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
-        if !is_indented && !line.is_empty() && !is_state_report && !is_echo {
-            self.is_in_usage |= starts_usage(line) && is_complaint(&self.last_unindented_line);
-            if self.is_in_usage && (starts_usage(line) || !is_complaint(line)) {
-                return;
-            }
+        if line.is_empty() || is_state_report {
+            return;
+        }
+        self.is_in_usage |= starts_usage(line) && is_complaint(&self.last_unindented_line);
+        let is_usage_text = self.is_in_usage && (starts_usage(line) || !is_complaint(line));
+        if !is_usage_text {
             self.last_unindented_line = truncate_line(line);
         }
     }
 
     /// Returns the number of traces, and a summary of the first with the line that raised it.
     pub(super) fn totals(&self) -> Option<(u64, String)> {
-        let (count, mut summary) = self.count_and_first_summary.clone()?;
+        let mut summary = self.first_summary.clone()?;
         if let Some(location) = self.first_place.as_ref().map(Place::location)
             && !summary.contains(&location)
         {
             summary += &format!(", at {location}");
         }
-        Some((count, summary))
+        Some((self.count, summary))
     }
 
     /// Returns the exception of the latest trace.
@@ -185,14 +200,16 @@ impl TraceDetector {
 
     /// Returns the most recent line that could be an error message. See the field `last_unindented_line`.
     pub(super) fn last_unindented(&self) -> Option<&str> {
-        Some(self.last_unindented_line.as_str()).filter(|line| !line.is_empty())
+        let line = self.last_unindented_line.as_str();
+        (!line.is_empty()).then_some(line)
     }
 
     /// Resets the detector, but keeps the trace count and the summary of the first trace. Called when the node
     /// restarts.
     pub(super) fn reset_latest(&mut self) {
         *self = TraceDetector {
-            count_and_first_summary: self.count_and_first_summary.take(),
+            count: self.count,
+            first_summary: self.first_summary.take(),
             first_place: self.first_place.take(),
             ..TraceDetector::default()
         };
@@ -227,25 +244,25 @@ impl TraceDetector {
     /// Appends the error message to the summary of the latest trace, which may also be the first trace.
     fn add_message(&mut self, message: &str) {
         self.awaits_message = false;
-        let first_summary = self
-            .count_and_first_summary
-            .as_mut()
-            .filter(|(count, _)| *count == 1)
-            .map(|(_, first_summary)| first_summary);
-        for summary in first_summary.into_iter().chain(&mut self.latest_summary) {
-            *summary += " ";
-            *summary += &truncate_line(message);
+        let suffix = format!(" {}", truncate_line(message));
+        if self.count == 1
+            && let Some(summary) = &mut self.first_summary
+        {
+            *summary += &suffix;
+        }
+        if let Some(summary) = &mut self.latest_summary {
+            *summary += &suffix;
         }
     }
 
     fn begin_trace(&mut self, line: &str) {
         if std::mem::take(&mut self.is_chained) {
-            return self.add_message("then");
+            self.add_message("then");
+            return;
         }
-        let (count, _) = self
-            .count_and_first_summary
-            .get_or_insert_with(|| (0, truncate_line(line)));
-        *count += 1;
+        self.count += 1;
+        self.first_summary
+            .get_or_insert_with(|| truncate_line(line));
         self.latest_place = None;
         self.latest_summary = Some(truncate_line(line));
     }
@@ -311,7 +328,7 @@ mod tests {
         for line in log.lines() {
             detector.scan_line(line);
         }
-        detector.count_and_first_summary
+        Some((detector.count, detector.first_summary?))
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The one way to stop the work of a command early.
 //!
-//! Whoever learns of a reason records it in a [`Cancellation`]. Every loop that waits for a node, a debugger or another
-//! program polls that value, and ends with the error [`Interrupted`].
+//! The code that detects a reason to stop records it in a [`Cancellation`]. Every loop that waits
+//! for a node, a debugger or another program polls that value, and ends with [`Interrupted`].
 
 use std::sync::{Arc, OnceLock};
 
@@ -22,7 +22,7 @@ pub enum CancelReason {
 }
 
 impl CancelReason {
-    /// Returns whether anybody wants to know what the canceled work has found so far.
+    /// Returns whether the partial results of the canceled work should be reported.
     pub fn wants_report(self) -> bool {
         matches!(self, CancelReason::ProgramChanged | CancelReason::Signal)
     }
@@ -68,7 +68,10 @@ impl Cancellation {
     ///
     /// Returns an error if it has been canceled.
     pub fn check(&self) -> Result<(), Interrupted> {
-        self.reason().map_or(Ok(()), |_| Err(Interrupted))
+        match self.reason() {
+            Some(_) => Err(Interrupted),
+            None => Ok(()),
+        }
     }
 }
 

@@ -14,6 +14,9 @@ use super::command::{Command, SHELL, SHELL_HINT, node_command};
 use super::reaper::{RUN_ID_VAR, Reaper};
 use super::tree::descendants;
 
+/// While input is pending, the written bytes stay in the buffer until there are more than this.
+const MIN_COMPACTION_BYTES: usize = 1 << 20;
+
 /// One of a process's three standard streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pipe {
@@ -63,9 +66,11 @@ impl Process {
             if script.is_some() || !command.lacks_shebang() {
                 super::debugger::permit_debugger(&mut node);
             }
+            if let Some(reaper) = reaper {
+                node.env(RUN_ID_VAR, reaper.run_id());
+            }
             super::spawn(
-                node.envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
-                    .args(script)
+                node.args(script)
                     .args(&command.arguments)
                     .stdin(Stdio::piped())
                     .stdout(Stdio::piped())
@@ -164,7 +169,7 @@ impl Process {
         if self.written_bytes == self.input_buffer.len() {
             self.input_buffer.clear();
             self.written_bytes = 0;
-        } else if self.written_bytes > self.backlog_bytes().max(1 << 20) {
+        } else if self.written_bytes > self.backlog_bytes().max(MIN_COMPACTION_BYTES) {
             // Remove the written bytes only once they make up most of the buffer. Each removal shifts the remaining
             // bytes, which is slow for a long backlog.
             self.input_buffer.drain(..self.written_bytes);

@@ -53,30 +53,12 @@ impl Command {
         // Do not resolve symlinks: Python finds its virtual environment through the path of the link.
         let program = std::path::absolute(program)
             .and_then(|path| path.metadata().map(|_| path))
-            .with_context(|| {
-                if program.components().count() > 1 {
-                    return format!(
-                        "cannot run {display_path} (--bin); build it first, or correct the path"
-                    );
-                }
-                // A user who passes a bare name such as `echo` rarely means the program on the `PATH`. If the `PATH`
-                // has such a program, suggest it but do not run it.
-                let suggestion =
-                    on_path(program).map(|path| format!(", such as {}", path.display()));
-                let example = suggestion.unwrap_or_default();
-                format!(
-                    "cannot run {display_path}: expected the path of a program (--bin){example}"
-                )
-            })?;
+            .with_context(|| describe_missing_program(program))?;
         if program.is_dir() {
             bail!("cannot run {display_path}: it is a directory, expected a program (--bin)");
         }
         if rustix::fs::access(&program, rustix::fs::Access::EXEC_OK).is_err() {
-            let extension = program.extension().unwrap_or_default();
-            if SOURCE_EXTENSIONS
-                .iter()
-                .any(|source_extension| extension == *source_extension)
-            {
+            if is_source_file(&program) {
                 bail!(
                     "cannot run {display_path}: it is source code. Build it, and give the program to --bin"
                 );
@@ -123,6 +105,27 @@ impl Command {
     }
 }
 
+fn describe_missing_program(program: &Path) -> String {
+    let display_path = program.display();
+    if program.components().count() > 1 {
+        return format!("cannot run {display_path} (--bin); build it first, or correct the path");
+    }
+    // A user who passes a bare name such as `echo` rarely means the program on the `PATH`. If the
+    // `PATH` has such a program, suggest it but do not run it.
+    let example = match on_path(program) {
+        Some(path) => format!(", such as {}", path.display()),
+        None => String::new(),
+    };
+    format!("cannot run {display_path}: expected the path of a program (--bin){example}")
+}
+
+fn is_source_file(path: &Path) -> bool {
+    let extension = path.extension().unwrap_or_default();
+    SOURCE_EXTENSIONS
+        .iter()
+        .any(|source_extension| extension == *source_extension)
+}
+
 /// Returns a command that runs `program` with the environment variables that a node needs. If `should_report_state` is
 /// true, these variables ask the node to report its state.
 pub fn node_command(
@@ -134,8 +137,10 @@ pub fn node_command(
     command
         .env(DATA_DIR_VAR, data_dir)
         .env(STATE_CHANGES_VAR, "1")
-        .env(PYTHON_DUMP_VAR, "1")
-        .envs(should_report_state.then_some((STATE_VAR, "1")));
+        .env(PYTHON_DUMP_VAR, "1");
+    if should_report_state {
+        command.env(STATE_VAR, "1");
+    }
     command
 }
 

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::process::Pid;
@@ -89,7 +89,10 @@ impl Debuggers {
                 *slot = dump;
             }
         }
-        cancellation.check().map_or(Vec::new(), |()| dumps)
+        if cancellation.check().is_err() {
+            return Vec::new();
+        }
+        dumps
     }
 }
 
@@ -127,21 +130,32 @@ impl Gdb {
         })
     }
 
+    /// Waits for gdb to exit. Returns `None` if the deadline or a cancellation comes first.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
+    fn wait(
+        &mut self,
+        deadline: Instant,
+        cancellation: &Cancellation,
+    ) -> io::Result<Option<ExitStatus>> {
+        loop {
+            if let Some(status) = self.child.try_wait()? {
+                return Ok(Some(status));
+            }
+            if Instant::now() >= deadline || cancellation.check().is_err() {
+                return Ok(None);
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Waits for gdb, and adds its backtraces to `dump`.
     fn read_into(
         mut self,
         dump: &mut Dump,
         deadline: Instant,
         cancellation: &Cancellation,
     ) -> Result<(), Obstacle> {
-        let status = loop {
-            match self.child.try_wait().map_err(failure)? {
-                None if Instant::now() < deadline && cancellation.check().is_ok() => {
-                    std::thread::sleep(POLL_INTERVAL)
-                }
-                status => break status,
-            }
-        };
+        let status = self.wait(deadline, cancellation).map_err(failure)?;
         self.kill();
         let output = read_all(&mut self.stdout).map_err(failure)?;
         for line in output.split_inclusive('\n') {
@@ -154,10 +168,14 @@ impl Gdb {
             dump.end();
         }
         let errors = read_all(&mut self.stderr).map_err(failure)?;
+        if dump.has_begun() {
+            return Ok(());
+        }
+        if errors.contains("ptrace: ") {
+            return Err(Obstacle::DebuggerDenied);
+        }
         match status {
-            _ if dump.has_begun() => Ok(()),
-            _ if errors.contains("ptrace: ") => Err(Obstacle::DebuggerDenied),
-            // Notices about the settings come first.
+            // Quote the last line, because notices about the settings come first.
             Some(status) => Err(errors.lines().last().map_or(failure(status), failure)),
             None => Err(failure(format!("no answer in {} s", TIMEOUT.as_secs()))),
         }

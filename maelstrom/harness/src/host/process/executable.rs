@@ -27,8 +27,8 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     let Target { os, arch } = parse_target(&header)?;
     // `parse_target` labels every ELF file as `linux`, but other Unix systems (except macOS) use ELF too.
     let is_native_format = os == OS || (os == "linux" && OS != "macos");
-    if is_native_format && arch.is_none_or(|arch| arch == ARCH) || can_run_under_emulation(program)
-    {
+    let is_native = is_native_format && arch.is_none_or(|arch| arch == ARCH);
+    if is_native || can_run_under_emulation(program) {
         return None;
     }
     let processor = arch.map(|arch| format!(" on {arch}")).unwrap_or_default();
@@ -103,6 +103,7 @@ fn os_name(os: &str) -> &str {
 fn parse_target(header: &[u8]) -> Option<Target> {
     let (os, arch) = match header {
         [0x7f, b'E', b'L', b'F', ..] => {
+            // These bytes are the field `e_machine`, in little-endian order.
             let arch = match header.get(18..20)? {
                 [62, 0] => "x86_64",
                 [183, 0] => "aarch64",

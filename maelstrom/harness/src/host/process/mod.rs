@@ -249,18 +249,7 @@ impl ProcessHost {
 
     /// Waits until a pipe is ready or the run's clock reaches `until`. Then reads from the ready pipes.
     fn poll(&mut self, until: Option<Duration>) -> Result<()> {
-        // Wake up often enough to notice a process that exited but left its pipes open.
-        let max_wait = EXIT_CHECK_INTERVAL * 10;
-        let timeout = until.map_or(max_wait, |until| {
-            let until = self.clock.base_time_at(until);
-            until
-                .saturating_sub(self.created_at.elapsed())
-                .min(max_wait)
-        });
-        let timeout = Timespec {
-            tv_sec: timeout.as_secs() as i64,
-            tv_nsec: i64::from(timeout.subsec_nanos()),
-        };
+        let timeout = self.poll_timeout(until);
         let mut pipes = Vec::with_capacity(self.nodes.len() * 2);
         let mut fds: Vec<PollFd<'_>> = Vec::with_capacity(self.nodes.len() * 2);
         for (index, node) in self.nodes.iter().enumerate() {
@@ -272,7 +261,9 @@ impl ProcessHost {
             }
         }
         // The wakeup pipe has no entry in `pipes`. Add it last, so that the other indices in `fds` still match `pipes`.
-        fds.extend(self.wake_receiver.as_ref().map(WakeReceiver::poll_fd));
+        if let Some(wake_receiver) = &self.wake_receiver {
+            fds.push(wake_receiver.poll_fd());
+        }
         match rustix::event::poll(&mut fds, Some(&timeout)) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
             Err(error) => return Err(error).context("waiting for the nodes' pipes"),
@@ -294,6 +285,22 @@ impl ProcessHost {
         Ok(())
     }
 
+    /// Returns how long `poll` may block, in real time.
+    fn poll_timeout(&self, until: Option<Duration>) -> Timespec {
+        // Wake up often enough to notice a process that exited but left its pipes open.
+        let max_wait = EXIT_CHECK_INTERVAL * 10;
+        let timeout = until.map_or(max_wait, |until| {
+            let until = self.clock.base_time_at(until);
+            until
+                .saturating_sub(self.created_at.elapsed())
+                .min(max_wait)
+        });
+        Timespec {
+            tv_sec: timeout.as_secs() as i64,
+            tv_nsec: i64::from(timeout.subsec_nanos()),
+        }
+    }
+
     /// Reads one chunk from a pipe, and queues the resulting events. Returns whether more data may be available.
     fn read(&mut self, node: usize, pipe: Pipe) -> Result<bool> {
         let now = self.now();
@@ -310,7 +317,9 @@ impl ProcessHost {
                 self.events.extend(lines.into_iter().map(event));
             }
             (Pipe::Stdout, Chunk::Eof) => {
-                self.events.extend(self.outputs.end_stdout(node).map(event))
+                if let Some(line) = self.outputs.end_stdout(node) {
+                    self.events.push_back(event(line));
+                }
             }
             (Pipe::Stderr, Chunk::Bytes(bytes)) => self.outputs.push_stderr(node, bytes, now)?,
             (Pipe::Stderr, Chunk::Eof) => self.outputs.end_stderr(node, now),
@@ -486,8 +495,9 @@ impl Host for ProcessHost {
         // loses power.
         let drain_result = self.drain(index, Pipe::Stderr);
         self.outputs.end_stderr(index, self.now());
-        self.killed_processes
-            .extend(self.nodes[index].process.take());
+        if let Some(process) = self.nodes[index].process.take() {
+            self.killed_processes.push(process);
+        }
         drain_result
     }
 
@@ -538,12 +548,9 @@ impl Host for ProcessHost {
             // What the node has written so far belongs in its log. Its limits no longer matter.
             let _ = self.drain(node, Pipe::Stderr);
             self.outputs.end_stderr(node, self.now());
-            asked.extend(
-                self.nodes[node]
-                    .process
-                    .take()
-                    .map(|process| (node, process)),
-            );
+            if let Some(process) = self.nodes[node].process.take() {
+                asked.push((node, process));
+            }
         }
         let dumps = dumps::ask(&mut asked, &self.build, &self.cancellation);
         for (_, mut process) in asked {

@@ -145,11 +145,13 @@ impl Handlers {
         {
             return;
         }
-        if state.guard_count > 0
-            && (state.requested_at.is_none() || std::mem::take(&mut state.is_handled))
-        {
-            state.requested_at = Some(now);
-            return;
+        if state.guard_count > 0 {
+            let is_first_request =
+                state.requested_at.is_none() || std::mem::take(&mut state.is_handled);
+            if is_first_request {
+                state.requested_at = Some(now);
+                return;
+            }
         }
         let exit_hook = state.exit_hook.take();
         drop(state);

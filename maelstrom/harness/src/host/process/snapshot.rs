@@ -1,4 +1,4 @@
-//! Tells a file with new contents from one that a build has only touched or rewritten.
+//! Distinguishes a file with new contents from one that a build has only touched or rewritten.
 
 use std::fs::{File, Metadata};
 use std::io;
@@ -13,8 +13,14 @@ pub struct Snapshot {
     pub path: PathBuf,
     stamp: Option<String>,
     pub(super) checksum: Option<u32>,
-    /// The latest stamp and its checksum, so that a poll does not read the file.
-    latest: Mutex<(Option<String>, Option<u32>)>,
+    /// The state of the file at the last check, so that a poll need not read an untouched file.
+    latest: Mutex<Fingerprint>,
+}
+
+#[derive(Debug)]
+struct Fingerprint {
+    stamp: Option<String>,
+    checksum: Option<u32>,
 }
 
 impl Snapshot {
@@ -23,7 +29,10 @@ impl Snapshot {
         let stamp = file_stamp(&path);
         let checksum = checksum(&path);
         Snapshot {
-            latest: Mutex::new((stamp.clone(), checksum)),
+            latest: Mutex::new(Fingerprint {
+                stamp: stamp.clone(),
+                checksum,
+            }),
             path,
             stamp,
             checksum,
@@ -35,14 +44,17 @@ impl Snapshot {
         file_stamp(&self.path) != self.stamp
     }
 
-    /// Returns whether the file has other contents now.
+    /// Returns whether the file's contents have changed.
     pub fn has_changed(&self) -> bool {
         let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let stamp = file_stamp(&self.path);
-        if stamp != latest.0 {
-            *latest = (stamp, checksum(&self.path));
+        if stamp != latest.stamp {
+            *latest = Fingerprint {
+                stamp,
+                checksum: checksum(&self.path),
+            };
         }
-        latest.1 != self.checksum
+        latest.checksum != self.checksum
     }
 }
 
@@ -55,7 +67,10 @@ pub fn file_stamp(path: &Path) -> Option<String> {
 }
 
 pub(super) fn checksum(path: &Path) -> Option<u32> {
-    let mut file = path.is_file().then(|| File::open(path))?.ok()?;
+    if !path.is_file() {
+        return None;
+    }
+    let mut file = File::open(path).ok()?;
     let mut sink = flate2::CrcWriter::new(io::sink());
     io::copy(&mut file, &mut sink).ok()?;
     Some(sink.crc().sum())

@@ -94,9 +94,8 @@ impl Heartbeat {
     }
 
     fn report_stuck_node(&self) {
-        let node = self.node.load(Ordering::Relaxed) as usize;
         let seed = self.seed;
-        let node = &self.names[node];
+        let node = &self.names[self.node.load(Ordering::Relaxed) as usize];
         let text = format!(
             "\nseed {seed}: node {node} has run for {} s without yielding: it is in an endless \
              loop, or blocks its thread\n",
@@ -141,11 +140,9 @@ impl WatchedHost {
         let poll_counter = heartbeat.poll_counter.load(Ordering::Relaxed);
         self.checks_without_progress += 1;
         if poll_counter != self.poll_counter {
-            (
-                self.poll_counter,
-                self.checks_without_progress,
-                self.is_stuck,
-            ) = (poll_counter, 0, false);
+            self.poll_counter = poll_counter;
+            self.checks_without_progress = 0;
+            self.is_stuck = false;
         }
         let is_in_poll = poll_counter % 2 == 1;
         if is_in_poll && !self.is_stuck && self.checks_without_progress > MAX_POLL_CHECKS {

@@ -38,7 +38,7 @@ use crate::stacks::{self, Dump};
 use gate::{Gate, GatedFuture, MAX_POLLS_PER_INSTANT, SpinDetector};
 use heartbeat::Heartbeat;
 use idleness::IdleDetector;
-use output::{Output, StdoutWriter};
+use output::{Output, OutputKind, StdoutWriter};
 
 /// The time that the nodes' wall clocks show when a run begins: 1 January 2024.
 const EPOCH: Duration = Duration::from_secs(1_704_067_200);
@@ -229,6 +229,44 @@ impl SimulatedHost {
         }))
     }
 
+    /// Returns the simulated wall clock, the random seed and the log for one incarnation of a node.
+    #[expect(
+        clippy::print_stderr,
+        reason = "Rust's test runner captures the output"
+    )]
+    fn seams(&self, node: usize, incarnation: u64) -> Seams {
+        let origin = self.origin;
+        let clock_offset_ms = self.clock_offsets_ms[node].clone();
+        let name = self.names[node].clone();
+        let verbose = self.verbose;
+        let pending_log_lines = self.pending_log_lines.clone();
+        Seams {
+            wall_clock: Rc::new(move || {
+                let true_time = EPOCH + origin.elapsed();
+                let offset_ms = clock_offset_ms.get();
+                let offset = Duration::from_millis(offset_ms.unsigned_abs());
+                if offset_ms < 0 {
+                    true_time.saturating_sub(offset)
+                } else {
+                    true_time + offset
+                }
+            }),
+            seed: self.seed.derive(&incarnation.to_string()).0,
+            log: Rc::new(move |line| {
+                pending_log_lines
+                    .borrow_mut()
+                    .extend(line.lines().map(|text| StderrLine {
+                        node,
+                        at: origin.elapsed(),
+                        text: text.to_owned(),
+                    }));
+                if verbose {
+                    eprintln!("{:>9.3} s  {name}: {line}", origin.elapsed().as_secs_f64());
+                }
+            }),
+        }
+    }
+
     fn tokio_now(&self) -> Duration {
         let _runtime_guard = self.runtime.enter();
         Instant::now() - self.origin
@@ -268,19 +306,19 @@ impl SimulatedHost {
     /// Converts a node's output to an event. Returns `None` if the incarnation that produced the output has been
     /// killed.
     fn output_to_event(&mut self, output: Output) -> Result<Option<Event>> {
-        let (node, incarnation) = match &output {
-            Output::Line(node, incarnation, _) | Output::Exited(node, incarnation, _) => {
-                (*node, *incarnation)
-            }
-        };
+        let Output {
+            node,
+            incarnation,
+            kind,
+        } = output;
         if self.nodes[node]
             .as_ref()
             .is_none_or(|running_node| running_node.incarnation != incarnation)
         {
             return Ok(None);
         }
-        match output {
-            Output::Line(node, _, line) => {
+        match kind {
+            OutputKind::Line(line) => {
                 self.lines_this_instant[node] += 1;
                 if self.lines_this_instant[node] > MAX_LINES_PER_INSTANT {
                     bail!(
@@ -290,7 +328,7 @@ impl SimulatedHost {
                 }
                 Ok(Some(Event::Line { node, line }))
             }
-            Output::Exited(node, _, error_message) => {
+            OutputKind::Exited(error_message) => {
                 let cause = error_message
                     .map_or_else(String::new, |error_message| format!(": {error_message}"));
                 let report = format!(
@@ -317,10 +355,6 @@ impl Host for SimulatedHost {
         self.now
     }
 
-    #[expect(
-        clippy::print_stderr,
-        reason = "Rust's test runner captures the output"
-    )]
     fn start(&mut self, node: usize) -> Result<()> {
         // Derive the incarnation number from the node's own start count. With a global counter, the number would depend
         // on the order in which nodes restart.
@@ -336,37 +370,7 @@ impl Host for SimulatedHost {
             inbound,
             outbound: Box::new(outbound),
         };
-        let origin = self.origin;
-        let clock_offset_ms = self.clock_offsets_ms[node].clone();
-        let name = self.names[node].clone();
-        let verbose = self.verbose;
-        let pending_log_lines = self.pending_log_lines.clone();
-        // Give the node a simulated wall clock, a random seed and a log.
-        let seams = Seams {
-            wall_clock: Rc::new(move || {
-                let true_time = EPOCH + origin.elapsed();
-                let offset_ms = clock_offset_ms.get();
-                let offset = Duration::from_millis(offset_ms.unsigned_abs());
-                if offset_ms < 0 {
-                    true_time.saturating_sub(offset)
-                } else {
-                    true_time + offset
-                }
-            }),
-            seed: self.seed.derive(&incarnation.to_string()).0,
-            log: Rc::new(move |line| {
-                pending_log_lines
-                    .borrow_mut()
-                    .extend(line.lines().map(|text| StderrLine {
-                        node,
-                        at: origin.elapsed(),
-                        text: text.to_owned(),
-                    }));
-                if verbose {
-                    eprintln!("{:>9.3} s  {name}: {line}", origin.elapsed().as_secs_f64());
-                }
-            }),
-        };
+        let seams = self.seams(node, incarnation);
         let node_future = (self.factory.0)(link, seams);
         // Give each node its own `LocalSet`, so that pausing or killing the node also stops its spawned tasks.
         let node_future = async move { LocalSet::new().run_until(node_future).await };
@@ -385,7 +389,11 @@ impl Host for SimulatedHost {
         self.tasks.spawn_local(async move {
             let error_message = gated_future.await.err().map(|error| format!("{error:#}"));
             // Sending fails only if the run is over, so ignore the result.
-            let _ = output_sender.send(Output::Exited(node, incarnation, error_message));
+            let _ = output_sender.send(Output {
+                node,
+                incarnation,
+                kind: OutputKind::Exited(error_message),
+            });
         });
         self.nodes[node] = Some(Node {
             incarnation,

@@ -4,13 +4,20 @@ use std::io::{self, Write};
 
 use tokio::sync::mpsc;
 
-/// An event from a node. The first two fields of each variant are the node's index and its incarnation number, which
-/// changes on every restart.
-pub(super) enum Output {
+/// An event from a node.
+pub(super) struct Output {
+    /// The node's index.
+    pub(super) node: usize,
+    /// The node's incarnation number, which changes on every restart.
+    pub(super) incarnation: u64,
+    pub(super) kind: OutputKind,
+}
+
+pub(super) enum OutputKind {
     /// The node wrote this line to stdout.
-    Line(usize, u64, String),
-    /// The node exited. The last field is the error message, if there is one.
-    Exited(usize, u64, Option<String>),
+    Line(String),
+    /// The node exited. The field is the error message, if there is one.
+    Exited(Option<String>),
 }
 
 /// A node's stdout, which forwards each line to the host.
@@ -22,13 +29,15 @@ pub(super) struct StdoutWriter {
 
 impl Write for StdoutWriter {
     fn write(&mut self, batch: &[u8]) -> io::Result<usize> {
-        for line in std::str::from_utf8(batch)
-            .map_err(io::Error::other)?
-            .lines()
-        {
-            let line = Output::Line(self.node, self.incarnation, line.to_owned());
+        let text = std::str::from_utf8(batch).map_err(io::Error::other)?;
+        for line in text.lines() {
+            let output = Output {
+                node: self.node,
+                incarnation: self.incarnation,
+                kind: OutputKind::Line(line.to_owned()),
+            };
             self.sender
-                .send(line)
+                .send(output)
                 .map_err(|_| io::ErrorKind::BrokenPipe)?;
         }
         Ok(batch.len())
