@@ -9,7 +9,7 @@ use crate::ending::has_anomaly;
 use crate::evaluation::RunTrace;
 use crate::store::RunSummary;
 use crate::text::list_nodes;
-use crate::warning::WarningKind;
+use crate::warning::{Warning, WarningKind};
 
 impl MaelstromRun {
     /// Adds the explanation to `results`, which come from this run's history. `run` must have this run's warnings.
@@ -26,8 +26,8 @@ impl MaelstromRun {
         {
             results.put_first(breach);
         }
-        // The journal lacks what an ignored or crashed node wrote, but has all that its clients and peers got. A breach may
-        // name further messages.
+        // The journal lacks the output of an ignored or crashed node, but has every message that
+        // its clients and peers received. A breach may refer to further messages.
         if !self.has_all_traffic || results.breach().is_some() {
             results.find_exchange(run, self.trace.complete_messages(), &self.trace.log);
         }
@@ -45,7 +45,7 @@ impl MaelstromRun {
     /// Describes the first node that Maelstrom ignored while the history lasted, and names the others.
     fn ignored_node(&self, results: &Results) -> Option<Breach> {
         let ignored = self.ignored_nodes.iter().filter(|node| {
-            // That race is the ending of the run, and not the node's fault.
+            // A lost start race is reported as the run's ending, and is not the node's fault.
             node.warning.kind != WarningKind::LostStartRace
                 && node.since.is_none_or(|since| since < self.history.end())
         });
@@ -68,24 +68,24 @@ impl MaelstromRun {
     /// Describes the nodes that wait for each other or stopped answering, unless a fault excuses that, or the explanation
     /// already says why.
     fn stopped_nodes(&self, results: &Results) -> Option<Breach> {
-        let of_kind = |kind| {
-            self.warnings
-                .iter()
-                .filter(move |warning| warning.kind == kind)
-        };
         let is_explained = results.breach().is_some()
             || results
                 .diagnosis()
                 .is_some_and(|diagnosis| diagnosis.anomaly == "failed-requests");
-        if is_explained || of_kind(WarningKind::UnansweredRequest).next().is_none() {
+        let has_unanswered_request = self
+            .warnings_of_kind(WarningKind::UnansweredRequest)
+            .next()
+            .is_some();
+        if is_explained || !has_unanswered_request {
             return None;
         }
-        let first = of_kind(WarningKind::Deadlock)
-            .chain(of_kind(WarningKind::SilentNode))
+        let first = self
+            .warnings_of_kind(WarningKind::Deadlock)
+            .chain(self.warnings_of_kind(WarningKind::SilentNode))
             .next()?;
         let mut breach = Breach::of_warning(first);
         let others = Vec::from_iter(
-            of_kind(first.kind)
+            self.warnings_of_kind(first.kind)
                 .skip(1)
                 .filter_map(|warning| warning.node.as_ref()),
         );
@@ -96,5 +96,11 @@ impl MaelstromRun {
         }
         breach.explains_run = false;
         Some(breach)
+    }
+
+    fn warnings_of_kind(&self, kind: WarningKind) -> impl Iterator<Item = &Warning> {
+        self.warnings
+            .iter()
+            .filter(move |warning| warning.kind == kind)
     }
 }

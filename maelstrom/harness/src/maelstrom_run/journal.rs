@@ -107,7 +107,8 @@ impl Journal {
             let id = event.message.id;
             if let Some(first) = first_events.insert(id, event) {
                 ensure!(
-                    [first.kind, event.kind] == [Kind::Send, Kind::Recv]
+                    first.kind == Kind::Send
+                        && event.kind == Kind::Recv
                         && first.message == event.message,
                     "message {id} was not received as it was sent"
                 );

@@ -71,11 +71,17 @@ impl Links {
         let mut candidates = Vec::new();
         for (file, thread) in journal.threads.iter().enumerate() {
             let calls = calls(thread);
-            let node = calls.first().map(|call| &*call.request.message.dest);
-            let node_workers = node.and_then(|node| workers.get(node));
-            for (&worker, operations) in node_workers.into_iter().flatten() {
+            let Some(first_call) = calls.first() else {
+                continue;
+            };
+            let Some(node_workers) = workers.get(&*first_call.request.message.dest) else {
+                continue;
+            };
+            for (&worker, operations) in node_workers {
                 let candidate = Candidate::new(file, worker);
-                candidates.extend(candidate.compare(&calls, operations, workload, settings));
+                if let Some(candidate) = candidate.compare(&calls, operations, workload, settings) {
+                    candidates.push(candidate);
+                }
             }
         }
         Links::from_candidates(candidates)
@@ -87,15 +93,17 @@ impl Links {
         let mut links = Links::default();
         let mut origins = i128::MIN..=i128::MAX;
         let exact = Usage::of(candidates.iter().filter(|candidate| candidate.is_exact));
-        candidates.retain(|candidate| candidate.is_exact || exact.counts(candidate) == [0, 0]);
+        candidates.retain(|candidate| candidate.is_exact || !exact.conflicts_with(candidate));
         loop {
             let all = Usage::of(candidates.iter());
             let sole = Usage::of(
                 candidates
                     .iter()
-                    .filter(|candidate| all.counts(candidate)[0] == 1),
+                    .filter(|candidate| all.file_count(candidate) == 1),
             );
-            let is_certain = |candidate: &mut Candidate| sole.counts(candidate) == [1, 1];
+            let is_certain = |candidate: &mut Candidate| {
+                sole.file_count(candidate) == 1 && sole.worker_count(candidate) == 1
+            };
             let certain = Vec::from_iter(candidates.extract_if(.., is_certain));
             if certain.is_empty() {
                 return links;
@@ -110,7 +118,7 @@ impl Links {
                 }
             }
             candidates.retain(|candidate| {
-                taken.counts(candidate) == [0, 0]
+                !taken.conflicts_with(candidate)
                     && !intersection(&origins, &candidate.origins).is_empty()
             });
         }
@@ -134,13 +142,19 @@ impl Usage {
         usage
     }
 
-    /// Returns the numbers for the candidate's file and for its worker.
-    fn counts(&self, candidate: &Candidate) -> [usize; 2] {
-        [
-            self.files.get(&candidate.file),
-            self.workers.get(&candidate.worker),
-        ]
-        .map(|count| count.copied().unwrap_or(0))
+    /// Returns the number of candidates that have the same file as `candidate`.
+    fn file_count(&self, candidate: &Candidate) -> usize {
+        self.files.get(&candidate.file).copied().unwrap_or(0)
+    }
+
+    /// Returns the number of candidates that have the same worker as `candidate`.
+    fn worker_count(&self, candidate: &Candidate) -> usize {
+        self.workers.get(&candidate.worker).copied().unwrap_or(0)
+    }
+
+    /// Returns whether the file or the worker of `candidate` is in use.
+    fn conflicts_with(&self, candidate: &Candidate) -> bool {
+        self.file_count(candidate) > 0 || self.worker_count(candidate) > 0
     }
 }
 
@@ -155,8 +169,8 @@ impl Candidate {
         }
     }
 
-    /// Performs the worker's operations with the file's replies, until the two part. Returns `None` if the file cannot be
-    /// the worker's.
+    /// Replays the worker's operations with the file's replies, until the two records diverge.
+    /// Returns `None` if the file cannot belong to the worker.
     fn compare(
         mut self,
         calls: &[Call<'_>],
@@ -167,7 +181,8 @@ impl Candidate {
         let is_reusable = workload.rules(settings).reusable;
         let mut calls = calls.iter();
         let mut client = workload.client(settings);
-        let mut process = operations.first()?.0.process;
+        let (first_entry, _) = operations.first()?;
+        let mut process = first_entry.process;
         let mut client_name = None;
         let mut is_new_client = true;
         'operations: for &(entry, completion) in operations {
@@ -184,8 +199,8 @@ impl Candidate {
             let mut step = client.invoke(&invocation);
             while let Step::Call(expected) = &step {
                 let Some(call) = calls.next().filter(|call| {
-                    call.body["type"] == expected["type"]
-                        && is_new_client == (client_name != Some(&call.request.message.src))
+                    let has_new_sender = client_name != Some(&call.request.message.src);
+                    call.body["type"] == expected["type"] && has_new_sender == is_new_client
                 }) else {
                     self.is_exact = false;
                     break 'operations;

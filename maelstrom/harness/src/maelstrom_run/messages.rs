@@ -28,43 +28,51 @@ pub(super) fn message_log(
         last_receipts_us.insert(&event.message.dest, time_us(event));
     }
     let mut log = String::new();
-    let mut add_line = |line: std::fmt::Arguments<'_>| {
-        writeln!(log, "{line}").expect("writing to memory cannot fail");
-    };
     let mut numbers = foldhash::HashMap::default();
     for event in timeline {
         let message = &event.message;
         let at_us = time_us(event);
         if event.kind == Kind::Recv {
-            // An incomplete journal may lack the sending.
+            // An incomplete journal may lack the send event.
             if let Some(number) = numbers.get(&message.id) {
-                add_line(format_args!("[{at_us},{number}]"));
+                add_line(&mut log, format_args!("[{at_us},{number}]"));
             }
             continue;
         }
         let number = numbers.len();
         numbers.insert(message.id, number);
-        let src = json!(message.src);
-        let dest = json!(message.dest);
-        let operation = json!(links.operations.get(&message.id));
-        let body = &message.body;
-        let writer = if event.actor == message.src {
-            String::new()
-        } else {
-            format!(",{}", json!(event.actor))
-        };
-        add_line(format_args!(
-            "[{at_us},{number},{src},{dest},{operation},{body}{writer}]"
-        ));
+        add_send_line(&mut log, event, at_us, number, links);
         if !received.contains(&message.id)
             && let Some(&last_receipt_us) = last_receipts_us.get(&message.dest)
             && let Some(dropped_us) = drop_time(event, at_us, last_receipt_us, partitions)
         {
             let fate = Fate::Partitioned.name();
-            add_line(format_args!("[{dropped_us},{number},\"{fate}\"]"));
+            add_line(&mut log, format_args!("[{dropped_us},{number},\"{fate}\"]"));
         }
     }
     log
+}
+
+/// Appends the line for a send event. `number` is the message's ID in the log.
+fn add_send_line(log: &mut String, event: &Event, at_us: i64, number: usize, links: &Links) {
+    let message = &event.message;
+    let src = json!(message.src);
+    let dest = json!(message.dest);
+    let operation = json!(links.operations.get(&message.id));
+    let body = &message.body;
+    let writer = if event.actor == message.src {
+        String::new()
+    } else {
+        format!(",{}", json!(event.actor))
+    };
+    add_line(
+        log,
+        format_args!("[{at_us},{number},{src},{dest},{operation},{body}{writer}]"),
+    );
+}
+
+fn add_line(log: &mut String, line: std::fmt::Arguments<'_>) {
+    writeln!(log, "{line}").expect("writing to memory cannot fail");
 }
 
 /// Returns the earliest time at which a partition can have dropped a message that was never received.

@@ -39,7 +39,7 @@ use replay::Replay;
 /// so half of that wait separates the two best.
 const FINAL_PHASE_DELAY: Duration = Duration::from_secs(5);
 
-/// A run of Maelstrom's as the record of one of Eddy's.
+/// A Maelstrom run, converted to the form in which Eddy records its own runs.
 pub struct MaelstromRun {
     /// The history, in which the final reads are marked.
     pub history: History,
@@ -160,10 +160,9 @@ impl Conversion {
         let timeline = journal.timeline();
         let first_event_ns = timeline.first().map_or(0, |event| event.at_ns);
         let origin_ns = links.origin_ns.unwrap_or(first_event_ns);
+        let can_infer_drops = gap.is_none() && links.origin_ns.is_some();
         let mut partitions = fault_intervals(history);
-        partitions.retain(|partition| {
-            !partition.blocked.is_empty() && gap.is_none() && links.origin_ns.is_some()
-        });
+        partitions.retain(|fault| can_infer_drops && !fault.blocked.is_empty());
         let log = messages::message_log(&timeline, &links, origin_ns, &partitions);
         let table = MessageTable::read(log.as_bytes())?.with_gap(gap);
         Ok(Conversion {
