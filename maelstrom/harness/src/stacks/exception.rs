@@ -26,12 +26,10 @@ impl Place {
     /// Reads a line of a stack trace, and updates the trace's place.
     pub(crate) fn update(place: &mut Option<Place>, text: &str) {
         // Python prints the innermost frame last, and the other runtimes print it first.
-        let found = match python::place_in_traceback(text) {
-            None if place.is_none() => {
-                java::place_in_trace(text).or_else(|| place_in_panic_or_script(text))
-            }
-            found => found,
-        };
+        let mut found = python::place_in_traceback(text);
+        if found.is_none() && place.is_none() {
+            found = java::place_in_trace(text).or_else(|| place_in_panic_or_script(text));
+        }
         if let Some((file, line)) = found {
             *place = Some(Place { file, line });
         }

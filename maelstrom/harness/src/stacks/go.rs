@@ -17,14 +17,7 @@ pub(super) const FORMAT: Format = Format {
     start: "SIGQUIT: quit",
     end: None,
     parse,
-    // A goroutine can read only in a system call or in the poller.
-    may_read_input: |dump, _| {
-        let text = dump.text();
-        !text.contains("\ngoroutine ")
-            || ["\nos.(*File).", "\nsyscall.", "\ninternal/poll.", "/unix."]
-                .iter()
-                .any(|call| text.contains(call))
-    },
+    may_read_input,
 };
 
 /// The top-level packages of the standard library. A path does not identify them, because `-trimpath` removes it.
@@ -49,6 +42,15 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
         .collect()
 }
 
+/// A goroutine can read only in a system call or in the poller.
+fn may_read_input(dump: &Dump, _: &mut Sources) -> bool {
+    let text = dump.text();
+    !text.contains("\ngoroutine ")
+        || ["\nos.(*File).", "\nsyscall.", "\ninternal/poll.", "/unix."]
+            .iter()
+            .any(|call| text.contains(call))
+}
+
 fn parse_goroutine(text: &str, sources: &mut Sources) -> Option<Stack> {
     let lines: Vec<&str> = text
         .lines()
@@ -68,17 +70,7 @@ fn parse_goroutine(text: &str, sources: &mut Sources) -> Option<Stack> {
     {
         return None;
     }
-    // The compiler turns operators, such as a send on a channel, into calls of the runtime.
-    let awaited = library
-        .last()
-        .map(|call| call.function)
-        .filter(|function| !function.starts_with("runtime."));
-    let (state, call) = match awaited {
-        _ if matches!(status, "running" | "runnable") => (State::Running, "running".to_owned()),
-        Some(function) if is_lock(function) => (State::WaitsForLock, short_name(function)),
-        Some(function) => (State::Waits, short_name(function)),
-        None => (State::Waits, status.to_owned()),
-    };
+    let (state, call) = classify(status, library);
     let frames = rest
         .iter()
         .filter(|call| call.is_users())
@@ -93,6 +85,24 @@ fn parse_goroutine(text: &str, sources: &mut Sources) -> Option<Stack> {
         frames: frames.collect(),
         ..Stack::default()
     })
+}
+
+/// Returns a goroutine's state and the name of its wait. `status` comes from its heading, and
+/// `library` holds the calls above the user's code, innermost first.
+fn classify(status: &str, library: &[Call<'_>]) -> (State, String) {
+    if matches!(status, "running" | "runnable") {
+        return (State::Running, "running".to_owned());
+    }
+    // The compiler turns operators, such as a send on a channel, into calls of the runtime.
+    let awaited = library
+        .last()
+        .map(|call| call.function)
+        .filter(|function| !function.starts_with("runtime."));
+    match awaited {
+        Some(function) if is_lock(function) => (State::WaitsForLock, short_name(function)),
+        Some(function) => (State::Waits, short_name(function)),
+        None => (State::Waits, status.to_owned()),
+    }
 }
 
 fn parse_call<'a>(call: &'a str, location: &'a str) -> Option<Call<'a>> {

@@ -17,15 +17,10 @@ pub(super) const FORMAT: Format = Format {
     start: "Full thread dump",
     end: Some(END),
     parse,
-    may_read_input: |dump, _| {
-        let text = dump.text();
-        ["java.io.FileInputStream.", "sun.nio.ch.", "VirtualThread"]
-            .iter()
-            .any(|call| text.contains(call))
-    },
+    may_read_input,
 };
 
-/// The packages of the JVM's languages. A dump does not tell other libraries from the user's code.
+/// The packages of the JVM's languages. In a dump, any other library looks like the user's code.
 const LIBRARY_PACKAGES: [&str; 9] = [
     "java.", "javax.", "jdk.", "sun.", "com.sun.", "kotlin.", "kotlinx.", "scala.", "clojure.",
 ];
@@ -49,6 +44,13 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
         .collect()
 }
 
+fn may_read_input(dump: &Dump, _: &mut Sources) -> bool {
+    let text = dump.text();
+    ["java.io.FileInputStream.", "sun.nio.ch.", "VirtualThread"]
+        .iter()
+        .any(|call| text.contains(call))
+}
+
 fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     // A carrier thread has no state. Its own frames come first, and then those of the virtual thread that it runs.
     let (_, text) = text
@@ -63,18 +65,7 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     {
         return None;
     }
-    // A virtual thread that waits normally leaves its carrier. One that is pinned to it parks there.
-    let is_parked = library
-        .first()
-        .is_some_and(|call| matches!(call.method, "park" | "wait0"));
-    let is_running = text.starts_with("RUNNABLE") || text.starts_with('#') && !is_parked;
-    let (state, call) = match library.last() {
-        _ if is_running => (State::Running, "running".to_owned()),
-        _ if text.starts_with("BLOCKED") => (State::WaitsForLock, "synchronized".to_owned()),
-        Some(call) if call.method.starts_with("lock") => (State::WaitsForLock, call.short_name()),
-        Some(call) => (State::Waits, call.short_name()),
-        None => (State::Waits, String::new()),
-    };
+    let (state, call) = classify(text, library);
     let frames = rest
         .iter()
         .filter(|call| call.is_users())
@@ -90,12 +81,36 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     })
 }
 
+/// Returns a thread's state and the name of its wait. `text` starts with the state or with the
+/// number of a virtual thread. `library` holds the calls above the user's code, innermost first.
+fn classify(text: &str, library: &[Call<'_>]) -> (State, String) {
+    // A virtual thread that waits normally leaves its carrier. A pinned one parks there instead.
+    let is_parked = library
+        .first()
+        .is_some_and(|call| matches!(call.method, "park" | "wait0"));
+    let is_running_virtual_thread = text.starts_with('#') && !is_parked;
+    if text.starts_with("RUNNABLE") || is_running_virtual_thread {
+        return (State::Running, "running".to_owned());
+    }
+    if text.starts_with("BLOCKED") {
+        return (State::WaitsForLock, "synchronized".to_owned());
+    }
+    match library.last() {
+        Some(call) if call.method.starts_with("lock") => (State::WaitsForLock, call.short_name()),
+        Some(call) => (State::Waits, call.short_name()),
+        None => (State::Waits, String::new()),
+    }
+}
+
 /// Returns the file and the line of a frame of a logged exception, if it is in the user's code.
 pub(super) fn place_in_trace(text: &str) -> Option<(String, usize)> {
     // Unlike a dump, an exception names the module before the class.
     let mut call = parse_call(text)?;
     call.class = call.class.rsplit('/').next()?;
-    Some(call).filter(Call::is_users)?.file_and_line()
+    if !call.is_users() {
+        return None;
+    }
+    call.file_and_line()
 }
 
 fn parse_call(line: &str) -> Option<Call<'_>> {

@@ -55,32 +55,39 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
         .flat_map(|calls| calls.iter().skip(1))
         .filter_map(|call| call.location)
         .collect();
-    let to_stack = |calls: &Vec<Call<'_>>| {
-        if calls
-            .first()?
-            .location
-            .is_some_and(|location| callers.contains(&location))
-        {
-            return None;
-        }
-        let (library, rest) = calls.split_at(calls.iter().position(is_users)?);
-        let frames = rest
-            .iter()
-            .filter(|call| is_users(call))
-            .filter_map(|call| {
-                let (file, line) = call.location?;
-                Some(sources.frame(file, line, call.function))
-            });
-        Some(Stack {
-            call: library
-                .last()
-                .map_or("await", |call| call.function)
-                .to_owned(),
-            frames: frames.collect(),
-            ..Stack::default()
-        })
+    // A promise is not the innermost one if the line that created it is a caller in some stack.
+    let is_innermost = |calls: &[Call<'_>]| {
+        let location = calls.first().and_then(|call| call.location);
+        location.is_none_or(|location| !callers.contains(&location))
     };
-    promises.iter().filter_map(to_stack).collect()
+    promises
+        .iter()
+        .filter(|calls| is_innermost(calls))
+        .filter_map(|calls| to_stack(calls, is_users, sources))
+        .collect()
+}
+
+/// Returns the stack of a promise, or `None` if none of its calls is in the user's code.
+fn to_stack(
+    calls: &[Call<'_>],
+    is_users: impl Fn(&Call<'_>) -> bool,
+    sources: &mut Sources,
+) -> Option<Stack> {
+    let (library, rest) = calls.split_at(calls.iter().position(&is_users)?);
+    let frames = rest
+        .iter()
+        .filter(|call| is_users(call))
+        .filter_map(|call| {
+            let (file, line) = call.location?;
+            Some(sources.frame(file, line, call.function))
+        })
+        .collect();
+    let call = library.last().map_or("await", |call| call.function);
+    Some(Stack {
+        call: call.to_owned(),
+        frames,
+        ..Stack::default()
+    })
 }
 
 fn parse_calls(entry: &str) -> Vec<Call<'_>> {

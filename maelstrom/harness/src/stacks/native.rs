@@ -106,9 +106,12 @@ pub(super) fn has_lines(dump: &str) -> bool {
 pub(super) fn is_cut_short(dump: &str) -> bool {
     let is_thread_cut_short = |thread: &str| {
         let symbols: Vec<Symbol<'_>> = thread.lines().filter_map(parse_symbol).collect();
-        matches!(&symbols[..], [innermost, .., outermost]
-            if !innermost.is_in_shared_library && innermost.name != UNKNOWN && outermost.name == UNKNOWN)
-            && !symbols.iter().any(|symbol| symbol.name.contains("::"))
+        let [innermost, .., outermost] = &symbols[..] else {
+            return false;
+        };
+        let begins_with_name = !innermost.is_in_shared_library && innermost.name != UNKNOWN;
+        let has_qualified_name = symbols.iter().any(|symbol| symbol.name.contains("::"));
+        begins_with_name && outermost.name == UNKNOWN && !has_qualified_name
     };
     dump.split(FORMAT.start).any(is_thread_cut_short)
 }
@@ -125,8 +128,9 @@ fn parse_symbol(line: &str) -> Option<Symbol<'_>> {
     let in_file = frame.split_once(") at ");
     let in_library = frame.split_once(") from ");
     let call = in_file.or(in_library).map_or(frame, |(call, _)| call);
+    let (name, _arguments) = call.rsplit_once(" (")?;
     Some(Symbol {
-        name: call.rsplit_once(" (")?.0.trim(),
+        name: name.trim(),
         location: in_file.and_then(|(_, location)| parse_location(location)),
         is_in_shared_library: in_library.is_some(),
     })
@@ -137,7 +141,8 @@ impl Program<'_> {
         let symbols = || dump.lines().filter_map(parse_symbol);
         // Every release of the runtime has both of these files.
         let runtime_directory = symbols()
-            .filter_map(|symbol| symbol.location?.0.strip_suffix("/stdio.rs"))
+            .filter_map(|symbol| symbol.location)
+            .filter_map(|(file, _)| file.strip_suffix("/stdio.rs"))
             .map(Path::new)
             .find(|directory| directory.join("service/tso.rs").exists());
         let runtime = match runtime_directory {
@@ -187,8 +192,11 @@ impl Program<'_> {
             // The main loop waits for the next message.
             None => frames.is_empty() || innermost.ends_with("read"),
         };
+        if is_left_out {
+            return None;
+        }
         let (call, state) = wait.unwrap_or((innermost.trim_matches('?'), State::Waits));
-        (!is_left_out).then(|| Stack {
+        Some(Stack {
             state,
             call: call.to_owned(),
             frames,
@@ -201,7 +209,7 @@ impl Program<'_> {
 fn recognize_wait(library: &[Symbol<'_>]) -> Option<(&'static str, State)> {
     let mut words = String::new();
     for symbol in library {
-        // The start of a path may have any words.
+        // Ignore the start of the path, which could contain any of the keywords.
         let file = symbol
             .location
             .and_then(|(file, _)| file.rsplit_once("/src/"));

@@ -72,17 +72,22 @@ fn may_read_input(dump: &Dump, sources: &mut Sources) -> bool {
     let text = dump.text();
     let entries = entries(&text);
     entries.is_empty()
-        || entries.into_iter().any(|(heading, text)| {
-            let innermost = text.lines().find_map(parse_call);
-            let waits_for_thread = innermost.is_some_and(|call| {
-                call.file.ends_with("/threading.py") && call.function != "run"
-                    || call.function == "_worker"
-            });
-            let waits_in_c = parse_entry(heading, text, false, sources).is_some_and(|stack| {
-                stack.state == State::WaitsForLock || stack.call == "time.sleep"
-            });
-            !waits_for_thread && !waits_in_c
-        })
+        || entries
+            .into_iter()
+            .any(|(heading, text)| !waits_for_something_else(heading, text, sources))
+}
+
+/// Returns whether a thread is known to wait for another thread, for a lock or in a sleep.
+fn waits_for_something_else(heading: &str, text: &str, sources: &mut Sources) -> bool {
+    let innermost = text.lines().find_map(parse_call);
+    let waits_for_thread = innermost.is_some_and(|call| {
+        let waits_in_threading = call.file.ends_with("/threading.py") && call.function != "run";
+        waits_in_threading || call.function == "_worker"
+    });
+    let is_running = false;
+    let waits_in_c = parse_entry(heading, text, is_running, sources)
+        .is_some_and(|stack| stack.state == State::WaitsForLock || stack.call == "time.sleep");
+    waits_for_thread || waits_in_c
 }
 
 /// Returns whether only `faulthandler` answered, and has left out threads or tasks.
@@ -107,7 +112,7 @@ fn owner_of_stack<'a>(address: u64, headings: &[&'a str]) -> Option<&'a str> {
     headings
         .iter()
         .copied()
-        .filter(|heading| top(heading) > Some(address))
+        .filter(|heading| top(heading).is_some_and(|top| top > address))
         .min_by_key(|heading| top(heading))
 }
 
@@ -126,31 +131,14 @@ fn parse_entry(
         .map(|call| sources.frame(call.file, call.line, call.function))
         .collect();
     let source = frames[0].source.as_deref().unwrap_or_default();
-    // The main loop waits for the next message, and so does the event loop of asyncio.
-    let is_idle = STDIN_READS.iter().any(|read| source.contains(read))
-        || !is_running && source.contains("select.select(")
-        || library.first().is_some_and(|call| {
-            call.module() == "selectors" || call.file.ends_with("/asyncio/streams.py")
-        });
-    let (state, call) = match library.last() {
-        _ if heading.starts_with("Task raised ") => {
-            (State::Crashed, heading.replace("Task raised", "died of"))
-        }
-        _ if is_idle => return None,
-        _ if is_running => (State::Running, "running".to_owned()),
-        Some(call) if matches!(call.function, "__enter__" | "__aenter__" | "enter_context") => {
-            (State::WaitsForLock, "lock".to_owned())
-        }
-        Some(call) if is_task && call.function == "acquire" => {
-            (State::WaitsForLock, "lock".to_owned())
-        }
-        Some(call) => (State::Waits, format!("{}.{}", call.module(), call.function)),
-        None if is_task => (State::Waits, "await".to_owned()),
-        None if source.starts_with("with ") || source.contains(".acquire(") => {
-            (State::WaitsForLock, "lock".to_owned())
-        }
-        None if source.contains("sleep(") => (State::Waits, "time.sleep".to_owned()),
-        None => (State::Waits, String::new()),
+    let (state, call) = if heading.starts_with("Task raised ") {
+        (State::Crashed, heading.replace("Task raised", "died of"))
+    } else if waits_for_input(library, source, is_running) {
+        return None;
+    } else if is_running {
+        (State::Running, "running".to_owned())
+    } else {
+        classify_wait(library, source, is_task)
     };
     Some(Stack {
         state,
@@ -159,6 +147,38 @@ fn parse_entry(
         unit: is_task.then(|| "task".to_owned()),
         ..Stack::default()
     })
+}
+
+/// Returns whether this is the main loop or asyncio's event loop, waiting for the next message.
+/// `library` holds the calls above the user's code, and `source` is the user's innermost line.
+fn waits_for_input(library: &[Call<'_>], source: &str, is_running: bool) -> bool {
+    let reads_stdin = STDIN_READS.iter().any(|read| source.contains(read));
+    let waits_in_select = !is_running && source.contains("select.select(");
+    let waits_in_event_loop = library.first().is_some_and(|call| {
+        call.module() == "selectors" || call.file.ends_with("/asyncio/streams.py")
+    });
+    reads_stdin || waits_in_select || waits_in_event_loop
+}
+
+/// Returns the state of a waiting thread or task, and the name of its wait.
+fn classify_wait(library: &[Call<'_>], source: &str, is_task: bool) -> (State, String) {
+    if let Some(call) = library.last() {
+        let enters_context = matches!(call.function, "__enter__" | "__aenter__" | "enter_context");
+        let acquires_async_lock = is_task && call.function == "acquire";
+        if enters_context || acquires_async_lock {
+            return (State::WaitsForLock, "lock".to_owned());
+        }
+        return (State::Waits, format!("{}.{}", call.module(), call.function));
+    }
+    if is_task {
+        (State::Waits, "await".to_owned())
+    } else if source.starts_with("with ") || source.contains(".acquire(") {
+        (State::WaitsForLock, "lock".to_owned())
+    } else if source.contains("sleep(") {
+        (State::Waits, "time.sleep".to_owned())
+    } else {
+        (State::Waits, String::new())
+    }
 }
 
 /// Returns the file and the line of a frame of a logged traceback, if it is in the user's code.

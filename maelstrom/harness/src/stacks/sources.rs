@@ -53,31 +53,36 @@ impl Sources {
 
     fn read(&self, file: &str) -> Option<String> {
         let path = self.find(Path::new(file))?;
-        if self.compiled_at.is_some() && modified_at(&path) > self.compiled_at {
+        if let Some(compiled_at) = self.compiled_at
+            && modified_at(&path).is_some_and(|time| time > compiled_at)
+        {
             return None;
         }
         Some(String::from_utf8_lossy(&fs::read(path).ok()?).into_owned())
     }
 
     /// A path may be relative to the project, begin with the name of a Go module, or come from another machine, as in
-    /// a container. So this searches for the longest end of the path that exists.
+    /// a container. So this searches for the longest suffix of the path that exists.
     fn find(&self, file: &Path) -> Option<PathBuf> {
         let parts: Vec<_> = file.components().collect();
         // The root and two directories, such as `/home/me`.
         let is_from_this_machine =
             file.is_absolute() && PathBuf::from_iter(parts.iter().take(3)).exists();
         if is_from_this_machine {
-            return Some(file.to_owned()).filter(|file| file.is_file());
+            return file.is_file().then(|| file.to_owned());
         }
-        let ends = (0..parts.len()).map(|start| PathBuf::from_iter(&parts[start..]));
-        let mut candidates = ends.flat_map(|end| {
-            let directories = self
-                .roots
-                .iter()
-                .flat_map(|root| SOURCE_DIRECTORIES.map(|directory| root.join(directory)));
-            directories.map(move |directory| directory.join(&end))
-        });
-        candidates.find(|path| path.is_file())
+        for start in 0..parts.len() {
+            let suffix = PathBuf::from_iter(&parts[start..]);
+            for root in &self.roots {
+                for directory in SOURCE_DIRECTORIES {
+                    let path = root.join(directory).join(&suffix);
+                    if path.is_file() {
+                        return Some(path);
+                    }
+                }
+            }
+        }
+        None
     }
 }
 

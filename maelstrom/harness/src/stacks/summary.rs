@@ -136,21 +136,7 @@ impl Stacks {
         if !stacks.looks_idle {
             ranked.retain(|(_, node)| !node.looks_idle(&nodes, focus));
         }
-        ranked.sort_by_key(|(rank, node)| (!node.is_awaited, *rank));
-        // A node that holds up a request by itself needs no other node to explain that.
-        let is_self_explaining = ranked
-            .first()
-            .is_some_and(|(rank, node)| node.is_awaited && *rank <= Rank::WaitsForLock);
-        // Idle rows are not worth a second table, unless the first has nothing better.
-        let best_rank = ranked.first().map(|(rank, _)| *rank);
-        for (rank, node) in ranked {
-            let is_unusual = rank <= Rank::DiffersFromPeers
-                || rank == Rank::IdlesElsewhere && Some(rank) == best_rank;
-            stacks.add(node, is_unusual && !is_self_explaining);
-        }
-        for node in &mut stacks.nodes {
-            node.groups.truncate(GROUPS_MAX);
-        }
+        stacks.add_most_unusual(ranked);
         if let Some((name, dump)) = dumps.first()
             && (stacks.nodes.is_empty() || !dump.has_begun)
         {
@@ -192,6 +178,28 @@ impl Stacks {
         self.nodes.iter().any(|node| node.exception.is_some())
     }
 
+    /// Adds the nodes that deserve a table, and limits the number of their groups.
+    fn add_most_unusual(&mut self, mut ranked: Vec<(Rank, NodeStacks)>) {
+        // Nodes that owe a reply come first.
+        ranked.sort_by_key(|(rank, node)| (!node.is_awaited, *rank));
+        // A node that holds up a request by itself needs no other node to explain that.
+        let is_self_explaining = ranked
+            .first()
+            .is_some_and(|(rank, node)| node.is_awaited && *rank <= Rank::WaitsForLock);
+        // Idle rows are not worth a second table, unless the first has nothing better.
+        let shows_idle_rows = matches!(ranked.first(), Some((Rank::IdlesElsewhere, _)));
+        for (rank, node) in ranked {
+            let is_unusual = match rank {
+                Rank::IdlesElsewhere => shows_idle_rows,
+                _ => rank <= Rank::DiffersFromPeers,
+            };
+            self.add(node, is_unusual && !is_self_explaining);
+        }
+        for node in &mut self.nodes {
+            node.groups.truncate(GROUPS_MAX);
+        }
+    }
+
     /// Adds a node, unless it would repeat the more unusual nodes.
     fn add(&mut self, node: NodeStacks, is_unusual: bool) {
         let kinds = node.kinds();
@@ -206,7 +214,8 @@ impl Stacks {
         }
         let shown: BTreeSet<_> = self.nodes.iter().flat_map(NodeStacks::kinds).collect();
         let adds_something = is_unusual && !kinds.is_subset(&shown);
-        if self.nodes.is_empty() || adds_something && self.nodes.len() < NODES_MAX {
+        let has_room = self.nodes.len() < NODES_MAX;
+        if self.nodes.is_empty() || (adds_something && has_room) {
             self.nodes.push(node);
         }
     }
@@ -274,12 +283,16 @@ impl NodeStacks {
             .filter(|node| !node.is_blocked(cluster))
             .collect();
         let is_idle = |group: &Group| {
-            let nodes = Vec::from_iter(unblocked.iter().filter(|node| node.has_twin(group)));
+            let twins = Vec::from_iter(unblocked.iter().filter(|node| node.has_twin(group)));
+            let is_on_most_nodes = 2 * twins.len() > unblocked.len();
+            let is_on_other_node = twins.iter().any(|node| node.node != self.node);
+            let is_pile = group.rank(cluster) == Rank::Pile;
+            let is_backlog = self.is_stuck && group.is_large(cluster);
             group.stack.waits_for_work()
-                && group.rank(cluster) != Rank::Pile
-                && !(self.is_stuck && group.is_large(cluster))
-                && 2 * nodes.len() > unblocked.len()
-                && nodes.iter().any(|node| node.node != self.node)
+                && !is_pile
+                && !is_backlog
+                && is_on_most_nodes
+                && is_on_other_node
         };
         let mut node = self.clone();
         node.groups.retain(|group| !is_idle(group));
@@ -303,8 +316,10 @@ impl NodeStacks {
         let is_idle = |group: &Group| {
             let is_everywhere = cluster.iter().all(|node| node.has_twin(group));
             let is_loop = group.count > 0 && group.stack.waits_for_work();
+            if is_everywhere && group.stack.is_in_idle_call() {
+                return true;
+            }
             match group.rank(cluster) {
-                _ if is_everywhere && group.stack.is_in_idle_call() => true,
                 Rank::Pile => is_loop && focus == Focus::Blockage,
                 Rank::Ordinary if is_everywhere => focus != Focus::AnyWait,
                 _ => is_loop,
@@ -328,11 +343,12 @@ impl NodeStacks {
     /// Returns the background loops that most peers have, and that have ended or never begun on this node. A stack on a
     /// single peer is more likely a handler that hangs there, and a bystander is more likely a leader with other loops.
     fn missing_loops(&self, peers: &[&NodeStacks]) -> Vec<Group> {
+        if self.is_truncated || self.is_bystander {
+            return Vec::new();
+        }
         let is_missing = |stack: &&Stack| {
             let peers_with_loop = peers.iter().filter(|peer| peer.count_like(stack) == 1);
-            !self.is_truncated
-                && !self.is_bystander
-                && stack.state == State::Waits
+            stack.state == State::Waits
                 && self.count_like(stack) == 0
                 && peers_with_loop.count() > (peers.len() / 2).max(1)
         };
@@ -411,11 +427,12 @@ impl Stack {
 
     fn is_in_idle_call(&self) -> bool {
         let call = self.call.to_lowercase();
+        let is_handler = self
+            .role
+            .as_ref()
+            .is_some_and(|role| role.starts_with("handler"));
         self.state == State::Waits
-            && !self
-                .role
-                .as_ref()
-                .is_some_and(|role| role.starts_with("handler"))
+            && !is_handler
             && !call.ends_with("wait_for")
             && IDLE_CALLS.iter().any(|part| call.contains(part))
     }

@@ -1,4 +1,4 @@
-//! Tells the user's frames from those of libraries, in a backtrace of Rust or C++.
+//! Distinguishes the user's frames from those of libraries, in a backtrace of Rust or C++.
 //!
 //! A frame has a file and a line if the executable has debug information, only a name if it has symbols, and neither
 //! if it is stripped. With line tables alone, the name lacks its crate and module.
@@ -34,7 +34,7 @@ const LIBRARY_PATHS: [&str; 14] = [
 pub(super) enum OurRuntime<'a> {
     /// The program does not use it.
     Absent,
-    /// Its frames can be told only by the name of the crate.
+    /// Its frames can be recognized only by the name of the crate.
     Named,
     /// Its sources are in this directory.
     In(&'a Path),

@@ -36,39 +36,43 @@ impl Stacks {
 
 impl NodeStacks {
     fn lines(&self, moment: Option<&str>) -> Vec<String> {
+        let mut lines = vec![self.heading(moment)];
+        if let Some(exception) = &self.exception {
+            lines.extend(exception.lines());
+        } else if self.ignores_input && !self.has_lost_reader() {
+            lines.push("  No thread is reading standard input.".to_owned());
+        }
+        lines.extend(self.table());
+        if let Some(omission) = &self.omission {
+            lines.push(format!("  note: {omission}"));
+        }
+        lines
+    }
+
+    /// Returns one line per distinct group, with aligned columns.
+    fn table(&self) -> Vec<String> {
         let groups = self.distinct_groups();
         let digits = |group: &Group| group.count.to_string().len();
-        let most_digits = groups.iter().map(|(group, _)| digits(group)).max();
-        let rows = Vec::from_iter(groups.iter().map(|(group, callers)| {
+        let most_digits = groups
+            .iter()
+            .map(|(group, _)| digits(group))
+            .max()
+            .unwrap_or(0);
+        let mut rows = Vec::new();
+        for (group, callers) in &groups {
             let mut row = self.row(group, callers);
-            row[0].insert_str(0, &" ".repeat(most_digits.unwrap_or(0) - digits(group)));
-            row
-        }));
-        let widths = [0, 1, 2].map(|column| {
-            let cells = rows.iter().map(|row| row[column].chars().count());
-            cells.max().unwrap_or(0)
-        });
-        let lines = rows.iter().map(|row| {
-            let mut line = String::new();
-            for (cell, width) in row.iter().zip(widths).filter(|(_, width)| *width > 0) {
-                line += &format!("  {cell:width$}");
+            // Align the numbers to the right.
+            row.count
+                .insert_str(0, &" ".repeat(most_digits - digits(group)));
+            rows.push(row);
+        }
+        let mut widths = [0; 3];
+        for row in &rows {
+            for (width, cell) in widths.iter_mut().zip(row.aligned_cells()) {
+                *width = cell.chars().count().max(*width);
             }
-            format!("{line}  {}", row[3]).trim_end().to_owned()
-        });
-        let input = match &self.exception {
-            Some(exception) => exception.lines(),
-            None if self.ignores_input && !self.has_lost_reader() => {
-                vec!["  No thread is reading standard input.".to_owned()]
-            }
-            None => Vec::new(),
-        };
-        let omission = self.omission.iter().map(|text| format!("  note: {text}"));
-        [self.heading(moment)]
-            .into_iter()
-            .chain(input)
-            .chain(lines)
-            .chain(omission)
-            .collect()
+        }
+        rows.iter().map(|row| row.format(widths)).collect()
     }
 
     /// Returns whether the thread that read the input seems to have ended, instead of waiting.
@@ -89,12 +93,12 @@ impl NodeStacks {
             remarks.push("its dump is incomplete".to_owned());
         }
         let node = &self.node;
-        let mut heading = match moment {
-            _ if self.has_lost_reader() => {
-                format!("No thread of {node} reads standard input any more")
-            }
-            Some(moment) => format!("Where {node} waits {moment}"),
-            None => format!("Where {node} waits"),
+        let mut heading = if self.has_lost_reader() {
+            format!("No thread of {node} reads standard input any more")
+        } else if let Some(moment) = moment {
+            format!("Where {node} waits {moment}")
+        } else {
+            format!("Where {node} waits")
         };
         if !remarks.is_empty() {
             heading += &format!(" ({})", remarks.join("; "));
@@ -106,39 +110,14 @@ impl NodeStacks {
     /// Returns each group with the callers to show. Groups whose rows would read the same get the first caller in which they
     /// differ. If they differ in nothing that a row shows, they are merged.
     fn distinct_groups(&self) -> Vec<(Group, Vec<String>)> {
-        let nearest_callers = |group: &Group| {
-            // Python gives a comprehension a frame of its own, on the line of its caller.
-            let own_line = group.stack.frames.first().map(Frame::location);
-            let callers = group
-                .stack
-                .frames
-                .iter()
-                .skip_while(|frame| Some(frame.location()) == own_line)
-                .filter(|frame| !self.is_dispatcher(frame));
-            Vec::from_iter(callers.take(CALLERS_MAX).map(Frame::location))
-        };
-        // The first cell has the count.
-        let text = |group: &Group, callers: &[String]| self.row(group, callers)[1..].to_vec();
-        let locations =
-            |group: &Group| Vec::from_iter(group.stack.frames.iter().map(Frame::location));
         let mut distinct: Vec<(Group, Vec<String>)> = Vec::new();
         for group in &self.groups {
-            let mut callers = nearest_callers(group);
-            let own = locations(group);
-            let differences: BTreeSet<usize> = self
-                .groups
-                .iter()
-                .filter(|other| text(other, &nearest_callers(other)) == text(group, &callers))
-                .filter_map(|twin| {
-                    let other = locations(twin);
-                    (0..own.len()).find(|&index| other.get(index) != Some(&own[index]))
-                })
-                .collect();
-            callers.extend(differences.into_iter().map(|index| own[index].clone()));
-            let is_same = |(other, its_callers): &&mut (Group, Vec<String>)| {
-                text(other, its_callers) == text(group, &callers)
-            };
-            match distinct.iter_mut().find(is_same) {
+            let callers = self.distinguishing_callers(group);
+            let row = self.row(group, &callers);
+            let twin = distinct
+                .iter_mut()
+                .find(|(other, other_callers)| self.row(other, other_callers).has_same_text(&row));
+            match twin {
                 Some((twin, _)) => twin.count += group.count,
                 None => distinct.push((group.clone(), callers)),
             }
@@ -146,25 +125,66 @@ impl NodeStacks {
         distinct
     }
 
-    /// Returns the count, the call, the location, and the source line with further remarks.
-    fn row(&self, group: &Group, callers: &[String]) -> [String; 4] {
+    /// Returns the nearest callers of `group`. For each group whose row would read the same, also
+    /// returns the first location in which the two stacks differ.
+    fn distinguishing_callers(&self, group: &Group) -> Vec<String> {
+        let locations =
+            |group: &Group| Vec::from_iter(group.stack.frames.iter().map(Frame::location));
+        let mut callers = self.nearest_callers(group);
+        let row = self.row(group, &callers);
+        let own = locations(group);
+        let differences: BTreeSet<usize> = self
+            .groups
+            .iter()
+            .filter(|other| {
+                self.row(other, &self.nearest_callers(other))
+                    .has_same_text(&row)
+            })
+            .filter_map(|twin| {
+                let other = locations(twin);
+                (0..own.len()).find(|&index| other.get(index) != Some(&own[index]))
+            })
+            .collect();
+        callers.extend(differences.into_iter().map(|index| own[index].clone()));
+        callers
+    }
+
+    /// Returns the locations of the innermost callers, without dispatchers.
+    fn nearest_callers(&self, group: &Group) -> Vec<String> {
+        let frames = &group.stack.frames;
+        // Python gives a comprehension a frame of its own, on the line of its caller.
+        let own_line = frames.first().map(Frame::location);
+        frames
+            .iter()
+            .skip_while(|frame| Some(frame.location()) == own_line)
+            .filter(|frame| !self.is_dispatcher(frame))
+            .take(CALLERS_MAX)
+            .map(Frame::location)
+            .collect()
+    }
+
+    fn row(&self, group: &Group, callers: &[String]) -> Row {
         let stack = &group.stack;
         let frame = stack.frames.first();
-        let source = frame.and_then(|frame| frame.source.as_ref());
-        let mut details = Vec::from_iter(source.map(|source| shortened(source, SOURCE_CHARS_MAX)));
+        let mut details = Vec::new();
+        if let Some(source) = frame.and_then(|frame| frame.source.as_ref()) {
+            details.push(shortened(source, SOURCE_CHARS_MAX));
+        }
         if !callers.is_empty() {
             details.push(format!("called from {}", callers.join(", ")));
         }
-        details.extend(stack.role.iter().map(|role| format!("({role})")));
+        if let Some(role) = &stack.role {
+            details.push(format!("({role})"));
+        }
         if group.count == 0 {
             details.push("(most other nodes have one)".to_owned());
         }
-        [
-            counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
-            stack.call.clone(),
-            frame.map(Frame::location).unwrap_or_default(),
-            details.join("   "),
-        ]
+        Row {
+            count: counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
+            call: stack.call.clone(),
+            location: frame.map(Frame::location).unwrap_or_default(),
+            details: details.join("   "),
+        }
     }
 
     /// Returns whether a line calls different functions, as a wrapper of all handlers does.
@@ -177,6 +197,38 @@ impl NodeStacks {
             .map(|pair| &pair[0].function)
             .collect();
         callees.len() > 1
+    }
+}
+
+/// The cells of one line of a table.
+struct Row {
+    /// The number of stacks with their unit, such as `3 threads`.
+    count: String,
+    call: String,
+    location: String,
+    /// The source line, the callers and further remarks.
+    details: String,
+}
+
+impl Row {
+    fn aligned_cells(&self) -> [&str; 3] {
+        [&self.count, &self.call, &self.location]
+    }
+
+    /// Returns whether the rows are equal apart from their counts.
+    fn has_same_text(&self, other: &Row) -> bool {
+        self.call == other.call && self.location == other.location && self.details == other.details
+    }
+
+    /// Pads the aligned cells to `widths`. Leaves out a column that is empty in all rows.
+    fn format(&self, widths: [usize; 3]) -> String {
+        let mut line = String::new();
+        for (cell, width) in self.aligned_cells().into_iter().zip(widths) {
+            if width > 0 {
+                line += &format!("  {cell:width$}");
+            }
+        }
+        format!("{line}  {}", self.details).trim_end().to_owned()
     }
 }
 

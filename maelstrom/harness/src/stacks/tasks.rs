@@ -61,7 +61,9 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
     let mut stacks = Vec::new();
     for entry in dump.text().split("\n\n") {
         let count = field(entry, "count ").and_then(|count| count.parse().ok());
-        stacks.extend(repeat_n(parse_task(entry, sources), count.unwrap_or(1)).flatten());
+        if let Some(stack) = parse_task(entry, sources) {
+            stacks.extend(repeat_n(stack, count.unwrap_or(1)));
+        }
     }
     stacks
 }
@@ -76,25 +78,12 @@ fn parse_task(entry: &str, sources: &mut Sources) -> Option<Stack> {
         .next()?
         .strip_suffix("]:")?
         .rsplit_once(" [")?;
-    let (traced_call, mut traced_frames) = parse_backtrace(entry, sources).unwrap_or_default();
+    let (traced_call, traced_frames) = parse_backtrace(entry, sources).unwrap_or_default();
     let call = match call {
         "unknown" if !traced_call.is_empty() => traced_call,
         call => call.to_owned(),
     };
-    let mut frames: Vec<Frame> = entry
-        .lines()
-        .filter_map(|line| parse_frame(line.strip_prefix('\t')?, sources))
-        .collect();
-    // The line of a call replaces that of its `.await`, which rustfmt often puts on a line of its own.
-    if let (Some(call), Some(wait)) = (frames.first_mut(), traced_frames.first())
-        && is_same_file(call, wait)
-        && (call.line..=call.line + CALL_LINES_MAX).contains(&wait.line)
-    {
-        call.function = traced_frames.remove(0).function;
-    }
-    frames.extend(traced_frames);
-    frames.extend(field(entry, "started at ").and_then(|line| parse_frame(line, sources)));
-    frames.dedup_by(|outer, inner| outer.line == inner.line && is_same_file(outer, inner));
+    let mut frames = merge_frames(entry, traced_frames, sources);
     // The role may already name the line that spawned the task.
     if let [_, .., last] = &frames[..]
         && role.ends_with(&format!(":{}", last.line))
@@ -113,6 +102,30 @@ fn parse_task(entry: &str, sources: &mut Sources) -> Option<Stack> {
         role: Some(role.to_owned()),
         ..Stack::default()
     })
+}
+
+/// Combines the frames that `entry` lists with those of its backtrace, innermost first.
+fn merge_frames(entry: &str, mut traced_frames: Vec<Frame>, sources: &mut Sources) -> Vec<Frame> {
+    let mut frames: Vec<Frame> = entry
+        .lines()
+        .filter_map(|line| parse_frame(line.strip_prefix('\t')?, sources))
+        .collect();
+    // The line of a call replaces that of its `.await`, which rustfmt often puts on a line of its
+    // own.
+    if let (Some(call), Some(wait)) = (frames.first_mut(), traced_frames.first())
+        && is_same_file(call, wait)
+        && (call.line..=call.line + CALL_LINES_MAX).contains(&wait.line)
+    {
+        call.function = traced_frames.remove(0).function;
+    }
+    frames.extend(traced_frames);
+    if let Some(line) = field(entry, "started at ")
+        && let Some(frame) = parse_frame(line, sources)
+    {
+        frames.push(frame);
+    }
+    frames.dedup_by(|outer, inner| outer.line == inner.line && is_same_file(outer, inner));
+    frames
 }
 
 fn parse_frame(text: &str, sources: &mut Sources) -> Option<Frame> {
