@@ -39,30 +39,33 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
 /// Lists the checkers whose verdict is not `valid`, each with the anomalies that it found. Returns `None` if all
 /// checkers passed. Maelstrom's results need this summary because, unlike Eddy's, they do not explain a failure.
 pub fn failed_checkers(results: &Value) -> Option<String> {
-    let sections = results.as_map()?.iter();
-    let failed_sections =
-        sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
-    let descriptions: Vec<String> = failed_sections
-        .filter_map(|(key, section)| {
-            let key = key.as_keyword().filter(|key| *key != "valid?")?;
-            let lost = section
-                .get("lost-count")
-                .and_then(Value::as_int)
-                .filter(|count| *count > 0)
-                .map(|count| format!("{} lost", counted(count as usize, "value")));
-            let exception = exceptions(section).into_iter().next().map(|exception| {
-                format!(
-                    "the checker threw {}",
-                    cut_off(&exception, MAX_EXCEPTION_CHARS)
-                )
-            });
-            let problems: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
-            Some(if problems.is_empty() {
-                key.to_owned()
-            } else {
-                format!("{key}: {}", problems.join(", "))
-            })
-        })
-        .collect();
+    let mut descriptions = Vec::new();
+    for (key, section) in results.as_map()? {
+        if Verdict::of_results(section) != Verdict::Valid
+            && let Some(checker) = key.as_keyword()
+            && checker != "valid?"
+        {
+            descriptions.push(describe_failure(checker, section));
+        }
+    }
     (!descriptions.is_empty()).then(|| descriptions.join("; "))
+}
+
+/// Returns the name of a failed checker, followed by the problems in its section of the results.
+fn describe_failure(checker: &str, section: &Value) -> String {
+    let mut problems: Vec<String> = anomalies(section).collect();
+    if let Some(count) = section.get("lost-count").and_then(Value::as_int)
+        && count > 0
+    {
+        problems.push(format!("{} lost", counted(count as usize, "value")));
+    }
+    if let Some(exception) = exceptions(section).first() {
+        let excerpt = cut_off(exception, MAX_EXCEPTION_CHARS);
+        problems.push(format!("the checker threw {excerpt}"));
+    }
+    if problems.is_empty() {
+        checker.to_owned()
+    } else {
+        format!("{checker}: {}", problems.join(", "))
+    }
 }

@@ -122,9 +122,13 @@ impl RunRecord {
     /// Describes the faults, as in `partition,kill every 10 s`. Returns `None` if there are no faults.
     pub(super) fn describe_faults(&self) -> Option<String> {
         let faults = self.faults.join(",");
-        let interval = self.fault_interval_s;
-        let interval = interval.map_or_else(String::new, |interval| format!(" every {interval} s"));
-        (!faults.is_empty()).then(|| faults + &interval)
+        if faults.is_empty() {
+            return None;
+        }
+        Some(match self.fault_interval_s {
+            Some(interval) => format!("{faults} every {interval} s"),
+            None => faults,
+        })
     }
 
     /// Returns all options of the run as name-value pairs. The common options come first, followed by the

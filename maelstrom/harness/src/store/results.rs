@@ -160,10 +160,17 @@ impl RunDirectory {
 }
 
 fn node_logs_to_json(results: &Results) -> Json {
-    let lines = results.log_excerpt().iter();
-    lines
-            .map(|line| json!({ "time-ms": line.at_us as f64 / 1000.0, "node": line.node, "text": line.text }))
-            .collect()
+    results
+        .log_excerpt()
+        .iter()
+        .map(|line| {
+            json!({
+                "time-ms": line.at_us as f64 / 1000.0,
+                "node": line.node,
+                "text": line.text,
+            })
+        })
+        .collect()
 }
 
 fn explanation_to_json(results: &Results) -> Json {

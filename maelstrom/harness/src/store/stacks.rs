@@ -35,7 +35,9 @@ impl RunDirectory {
     /// Returns an error if a file cannot be written.
     #[doc(hidden)]
     pub fn write_stacks(&self, stacks: &Stacks) -> Result<()> {
-        let (nodes, dumps): (Vec<String>, Vec<&String>) = (stacks.dumps().iter())
+        let (nodes, dumps): (Vec<String>, Vec<&String>) = stacks
+            .dumps()
+            .iter()
             .map(|(node, dump)| (node.clone(), dump))
             .unzip();
         if dumps.is_empty() && stacks.note().is_none() {

@@ -41,7 +41,8 @@ impl<T: Send + 'static> LineStream<T> {
         format_line: impl Fn(&T, &mut String) + Send + 'static,
     ) -> Result<LineStream<T>> {
         let file = File::create(path).with_context(|| format!("{}", path.display()))?;
-        let ((items, item_receiver), (keep_open, close_signal)) = (channel(), channel());
+        let (items, item_receiver) = channel();
+        let (keep_open, close_signal) = channel();
         let thread =
             thread::spawn(move || run_writer(file, &item_receiver, &close_signal, format_line));
         Ok(LineStream {

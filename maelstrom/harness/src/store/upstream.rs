@@ -54,34 +54,18 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
 /// or is not a Maelstrom log.
 pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
-    let (_, test_options) = text.split_once("Running test:\n")?;
-    let test_options = Options::read(test_options);
+    let (_, options_text) = text.split_once("Running test:\n")?;
+    let test_options = Options::read(options_text);
     let workload = test_options
         .text("workload")
         .or_else(|| test_options.text("name"))?;
-    let string_list = |name: &str| {
-        Some(
-            test_options
-                .0
-                .get(name)?
-                .as_seq()?
-                .iter()
-                .map(to_argument)
-                .collect(),
-        )
-    };
-    let arguments: Vec<String> = string_list("args").unwrap_or_default();
-    let nodes: Vec<String> = string_list("nodes").unwrap_or_default();
-    let latency = test_options.0.get("latency");
+    let arguments = test_options.list("args").unwrap_or_default();
+    let nodes = test_options.list("nodes").unwrap_or_default();
+    let latency = test_options.get("latency");
     let latency_dist = latency.and_then(|latency| Some(to_argument(latency.get("dist")?)));
     let latency_ms = latency.and_then(|latency| latency.get("mean")?.as_number());
-    let faults = parse_faults(&string_list("argv").unwrap_or_default());
+    let faults = parse_faults(&test_options.list("argv").unwrap_or_default());
     let interval = test_options.number("nemesis-interval");
-    let models: Option<Vec<String>> = string_list("consistency-models");
-    let workload_options = WORKLOAD_OPTIONS
-        .into_iter()
-        .filter_map(|name| Some((name.to_owned(), test_options.text(name)?)));
-    let models = models.map(|models| ("consistency-models".to_owned(), models.join(" , ")));
     let mut record = RunRecord {
         started: test_options.text("start-time").unwrap_or_default(),
         command: parse_command(&text),
@@ -101,7 +85,7 @@ pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
         fault_interval_s: if faults.is_empty() { None } else { interval },
         faults,
         availability: test_options.text("availability"),
-        options: workload_options.chain(models).collect(),
+        options: test_options.workload_options(),
         workload,
         ..RunRecord::default()
     };
@@ -229,14 +213,37 @@ impl Options {
         Options(entries.collect())
     }
 
+    /// Returns the workload-specific options as text, by name.
+    fn workload_options(&self) -> BTreeMap<String, String> {
+        let mut options = BTreeMap::new();
+        for name in WORKLOAD_OPTIONS {
+            if let Some(value) = self.text(name) {
+                options.insert(name.to_owned(), value);
+            }
+        }
+        if let Some(models) = self.list("consistency-models") {
+            options.insert("consistency-models".to_owned(), models.join(" , "));
+        }
+        options
+    }
+
+    fn get(&self, name: &str) -> Option<&Value> {
+        self.0.get(name)
+    }
+
+    fn list(&self, name: &str) -> Option<Vec<String>> {
+        let items = self.get(name)?.as_seq()?;
+        Some(items.iter().map(to_argument).collect())
+    }
+
     fn number(&self, name: &str) -> Option<f64> {
-        self.0.get(name)?.as_number()
+        self.get(name)?.as_number()
     }
 
     /// Returns an option's value as text. If the value is a Java object, such as a timestamp, Clojure prints it as a
     /// tagged vector. The vector's last element is the object's string form, so only that element is returned.
     fn text(&self, name: &str) -> Option<String> {
-        match self.0.get(name)? {
+        match self.get(name)? {
             Value::Nil => None,
             Value::Tagged(object) => object.1.as_seq()?.last().map(to_argument),
             value => Some(to_argument(value)),

@@ -169,9 +169,9 @@ impl<'a> NodeCrash<'a> {
             "Node {} crashed with exit status {}.",
             self.node, self.status
         );
-        text.extend(
-            crash_cause_from_log(log.unwrap_or(self.stderr)).map(|cause| format!(" {cause}")),
-        );
+        if let Some(cause) = crash_cause_from_log(log.unwrap_or(self.stderr)) {
+            text += &format!(" {cause}");
+        }
         if self.stderr.is_empty() {
             text += "\nIt wrote nothing to stderr.";
         } else {
@@ -223,7 +223,8 @@ pub fn exceptions(section: &Value) -> Vec<String> {
 /// If the exception says that Java could not start a program, returns that program's name.
 fn missing_program(exception: &str) -> Option<&str> {
     let (_, rest) = exception.split_once("Cannot run program \"")?;
-    Some(rest.split_once('"')?.0)
+    let (program, _) = rest.split_once('"')?;
+    Some(program)
 }
 
 /// Returns the text of a Java exception without the leading class name.

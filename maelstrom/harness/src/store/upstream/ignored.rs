@@ -3,7 +3,7 @@
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::iter;
+use std::iter::{self, Peekable};
 use std::path::Path;
 use std::time::Duration;
 
@@ -74,13 +74,7 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
         if line.contains(STARTED_LINE) {
             start_line = Some(line.clone());
         }
-        // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
-        // second line holds the exception.
-        let error_header = previous_line
-            .split_once(" stdout]")
-            .filter(|(_, rest)| rest.contains("Error!"));
-        let node = error_header.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
-        if let Some(node) = node
+        if let Some(node) = node_in_error_header(&previous_line)
             && ignored
                 .iter()
                 .all(|earlier| earlier.warning.node.as_deref() != Some(node))
@@ -94,45 +88,16 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
             let since = start_line
                 .as_ref()
                 .and_then(|start| time_between(start, &previous_line));
-            let period = since.map_or_else(String::new, |since| {
-                format!(" from {} on", format_seconds(since))
-            });
-            let kind = if late_endpoint.is_some() {
-                WarningKind::LostStartRace
-            } else {
-                kind_of_error(error)
+            let (kind, mut first) = match late_endpoint {
+                Some(dest) => (WarningKind::LostStartRace, describe_start_race(node, dest)),
+                None => {
+                    let kind = kind_of_error(error);
+                    (kind, describe_error(node, since, kind, error))
+                }
             };
-            let gone_client = if kind == WarningKind::ReplyToGoneClient {
-                client_in(error)
-            } else {
-                None
-            };
-            let mut first = match (late_endpoint, gone_client) {
-                (Some(dest), _) => format!(
-                    "{node} wrote to {dest} before Maelstrom had started it, so Maelstrom ignored {node} from then on. \
-                     A node is safe once it has received a request after init."
-                ),
-                (None, Some(client)) => format!(
-                    "Maelstrom ignored all output of {node}{period}, because {node} replied to {client} after that \
-                     client had timed out or closed"
-                ),
-                _ if kind == WarningKind::RepeatedInitOk => format!(
-                    "Maelstrom ignored all output of {node}{period}, because {node} sent a second or a late init_ok"
-                ),
-                (None, None) => format!(
-                    "Maelstrom ignored all output of {node}{period}, after this error: {}",
-                    cut_off(error, MAX_ERROR_CHARS)
-                ),
-            };
-            // After a colon, the next lines quote the node's output, up to Maelstrom's advice or the stack trace.
+            // After a colon, the next lines quote the node's output.
             if error.ends_with(':') {
-                let is_quoted = |line: &String| QUOTE_ENDS.iter().all(|end| !line.starts_with(end));
-                let quoted_lines: Vec<String> = iter::from_fn(|| lines.next_if(is_quoted))
-                    .take(MAX_QUOTED_LINES)
-                    .map(|line| line.trim().to_owned())
-                    .collect();
-                let quote = cut_off(quoted_lines.join(" ").trim(), MAX_ERROR_CHARS);
-                first += &format!(" `{quote}`");
+                first += &format!(" `{}`", read_quote(&mut lines));
             }
             let warning = Warning {
                 kind,
@@ -147,16 +112,66 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
     ignored
 }
 
+/// Returns the node that a line such as `[n1 stdout] maelstrom.process: Error!` names. Maelstrom
+/// logs an error on two lines: this header, and then the exception.
+fn node_in_error_header(line: &str) -> Option<&str> {
+    let (before, after) = line.split_once(" stdout]")?;
+    let (_, node) = before.rsplit_once('[')?;
+    after.contains("Error!").then_some(node)
+}
+
+fn describe_start_race(node: &str, dest: &str) -> String {
+    format!(
+        "{node} wrote to {dest} before Maelstrom had started it, so Maelstrom ignored {node} from \
+         then on. A node is safe once it has received a request after init."
+    )
+}
+
+/// Says from when on and why Maelstrom ignored `node`. `kind` is the classification of `error`.
+fn describe_error(node: &str, since: Option<Duration>, kind: WarningKind, error: &str) -> String {
+    let period = match since {
+        Some(since) => format!(" from {} on", format_seconds(since)),
+        None => String::new(),
+    };
+    let reason = if kind == WarningKind::ReplyToGoneClient
+        && let Some(client) = client_in(error)
+    {
+        format!("because {node} replied to {client} after that client had timed out or closed")
+    } else if kind == WarningKind::RepeatedInitOk {
+        format!("because {node} sent a second or a late init_ok")
+    } else {
+        format!("after this error: {}", cut_off(error, MAX_ERROR_CHARS))
+    };
+    format!("Maelstrom ignored all output of {node}{period}, {reason}")
+}
+
+/// Consumes a quotation of a node's output, up to Maelstrom's advice or the stack trace. Returns
+/// the start of the quotation as one line.
+fn read_quote(lines: &mut Peekable<impl Iterator<Item = String>>) -> String {
+    let is_quoted = |line: &String| QUOTE_ENDS.iter().all(|end| !line.starts_with(end));
+    let quoted_lines: Vec<String> = iter::from_fn(|| lines.next_if(is_quoted))
+        .take(MAX_QUOTED_LINES)
+        .map(|line| line.trim().to_owned())
+        .collect();
+    cut_off(quoted_lines.join(" ").trim(), MAX_ERROR_CHARS)
+}
+
 /// Classifies an error that Maelstrom logged about a line of a node's output.
 fn kind_of_error(error: &str) -> WarningKind {
-    match error {
-        _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
-        // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
-        _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
-        _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
-        _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
-        _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
-        _ => WarningKind::UnknownDestination,
+    if error.starts_with("Invalid source") {
+        WarningKind::UnknownSource
+    } else if error.starts_with("No such node in network") {
+        // The destination passed Maelstrom's validation, and then disappeared. Only a client can do
+        // that.
+        WarningKind::ReplyToGoneClient
+    } else if !error.starts_with("Invalid dest") {
+        WarningKind::MalformedLine
+    } else if error.contains("\"init_ok\"") {
+        WarningKind::RepeatedInitOk
+    } else if error.contains(":dest \"c") {
+        WarningKind::ReplyToGoneClient
+    } else {
+        WarningKind::UnknownDestination
     }
 }
 
