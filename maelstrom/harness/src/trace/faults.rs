@@ -20,15 +20,34 @@ const MAX_PLACE_CHARS: usize = 120;
 /// The fault kinds with irregular operation names. For all other kinds, the operations are named `start-<name>` and
 /// `stop-<name>`.
 const IRREGULAR_KINDS: [FaultKind; 4] = [
-    ("kill", "kill", "start"),
-    ("pause", "pause", "resume"),
-    ("clock skew", "bump-clock", "reset-clock"),
-    ("slow nodes", "slow", "recover-speed"),
+    FaultKind {
+        name: "kill",
+        start: "kill",
+        repair: "start",
+    },
+    FaultKind {
+        name: "pause",
+        start: "pause",
+        repair: "resume",
+    },
+    FaultKind {
+        name: "clock skew",
+        start: "bump-clock",
+        repair: "reset-clock",
+    },
+    FaultKind {
+        name: "slow nodes",
+        start: "slow",
+        repair: "recover-speed",
+    },
 ];
 
-/// A tuple of three names: the fault kind, the operation (Jepsen's `:f`) that starts the fault, and the operation that
-/// repairs the fault.
-type FaultKind = (&'static str, &'static str, &'static str);
+/// A kind of fault, with the operations (Jepsen's `:f`) that start and repair it.
+struct FaultKind {
+    name: &'static str,
+    start: &'static str,
+    repair: &'static str,
+}
 
 /// The built-in fault kinds and their colors in plots. Plot legends list the kinds in this order, followed by any
 /// user-defined kinds.
@@ -96,14 +115,13 @@ impl FaultInterval {
     fn set_effect(&mut self, effect: &Value) {
         self.effect = effect.clone();
         self.blocked = blocked_senders(effect);
-        (self.nodes, self.place) = if self.blocked.is_empty() {
-            (affected_nodes(effect), node_list(&affected_nodes(effect)))
+        if self.blocked.is_empty() {
+            self.nodes = affected_nodes(effect);
+            self.place = node_list(&self.nodes);
         } else {
-            (
-                sorted_names(self.blocked.keys()),
-                describe_partition(&self.blocked),
-            )
-        };
+            self.nodes = sorted_names(self.blocked.keys());
+            self.place = describe_partition(&self.blocked);
+        }
     }
 }
 
@@ -136,17 +154,9 @@ impl Faults {
                 .extract_if(.., |fault| fault.repair.is_some());
             self.finalized.extend(repaired);
         }
-        let fault_name = |matches_kind: fn(&FaultKind, &str) -> bool, prefix| {
-            let kind = IRREGULAR_KINDS
-                .iter()
-                .find(|kind| matches_kind(kind, &entry.f));
-            let name_from_prefix = || Some(entry.f.strip_prefix(prefix)?.replace('-', " "));
-            kind.map(|(name, ..)| (*name).to_owned())
-                .or_else(name_from_prefix)
-        };
-        if let Some(name) = fault_name(|(_, start, _), f| *start == f, "start-") {
+        if let Some(name) = fault_started_by(&entry.f) {
             self.begin_fault(name.into(), entry, request_index.is_some());
-        } else if let Some(name) = fault_name(|(.., stop), f| *stop == f, "stop-") {
+        } else if let Some(name) = fault_repaired_by(&entry.f) {
             self.end_fault(&name, entry, request_index);
         }
     }
@@ -266,6 +276,22 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     }
     let end = history.end();
     faults.intervals(end)
+}
+
+/// Returns the name of the fault that the operation `f` starts, if any.
+fn fault_started_by(f: &str) -> Option<String> {
+    match IRREGULAR_KINDS.iter().find(|kind| kind.start == f) {
+        Some(kind) => Some(kind.name.to_owned()),
+        None => Some(f.strip_prefix("start-")?.replace('-', " ")),
+    }
+}
+
+/// Returns the name of the fault that the operation `f` repairs, if any.
+fn fault_repaired_by(f: &str) -> Option<String> {
+    match IRREGULAR_KINDS.iter().find(|kind| kind.repair == f) {
+        Some(kind) => Some(kind.name.to_owned()),
+        None => Some(f.strip_prefix("stop-")?.replace('-', " ")),
+    }
 }
 
 /// Returns the nodes that a fault affects. `record` is the value of the fault's history entry. That value maps each

@@ -23,15 +23,15 @@ pub struct Timing {
 /// invocation order.
 pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     let mut by_function: BTreeMap<&str, Vec<Timing>> = BTreeMap::new();
-    for (invocation, completion) in history.pairs().filter_map(|(op, end)| Some((op, end?))) {
+    for (invocation, completion) in history.pairs() {
+        let Some(completion) = completion else {
+            continue;
+        };
+        let latency = completion.time.saturating_sub(invocation.time);
         by_function.entry(&invocation.f).or_default().push(Timing {
             index: invocation.index,
             start_secs: invocation.time.as_secs_f64(),
-            latency_ms: completion
-                .time
-                .saturating_sub(invocation.time)
-                .as_secs_f64()
-                * 1000.0,
+            latency_ms: latency.as_secs_f64() * 1000.0,
             outcome: completion.kind,
         });
     }

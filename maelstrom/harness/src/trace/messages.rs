@@ -44,7 +44,7 @@ pub struct MessageRow {
     pub ended_us: Option<i64>,
     /// The endpoint that wrote the message, as an index into the table's `endpoints`.
     pub src: usize,
-    /// The sender that the message names, by which msgs/op goes.
+    /// The sender that the message names. The metric msgs/op counts by this sender.
     #[doc(hidden)]
     pub named_src: usize,
     /// The row of the request that this message relays.
@@ -63,7 +63,8 @@ pub struct MessageRow {
     pub answer: Option<usize>,
     /// The body's `msg_id`, if that is a number.
     pub(crate) msg_id: Option<u64>,
-    /// The place of the sending among all sendings and arrivals, which orders those of one microsecond.
+    /// The position of the send among all sends and arrivals. It orders events that have the same
+    /// timestamp.
     pub(crate) sent_order: u64,
     /// The same for the first arrival, if there is one.
     pub(crate) received_order: u64,
@@ -101,7 +102,7 @@ pub struct MessageTable {
     first_id: u64,
     /// The time at which the history began, in microseconds. The times in the rows are relative to this time.
     origin_us: i64,
-    /// The number of sendings and arrivals so far.
+    /// The number of sends and arrivals so far.
     event_count: u64,
     is_truncated: bool,
     /// Says what is missing, if the messages come from an incomplete journal of Maelstrom's.
@@ -249,7 +250,7 @@ impl MessageTable {
     ) {
         let at = at - self.origin_us;
         let header: BodyHeader<'_> = serde_json::from_str(body).unwrap_or_default();
-        let [mut src, named_src, dest] = endpoint_names
+        let [writer, named_src, dest] = endpoint_names
             .map(|name| intern(name, &mut self.endpoints, &mut self.endpoint_indices));
         let kind: Option<Text<'_>> = header
             .kind
@@ -259,40 +260,36 @@ impl MessageTable {
             |field: Option<&RawValue>| field.and_then(|value| value.get().parse().ok());
         let row = self.rows.len();
         let in_reply_to = parse_number(header.in_reply_to);
-        let mut answered = self
-            .find_request(dest, src, in_reply_to)
+        let answered = self
+            .find_request(dest, writer, in_reply_to)
             .or_else(|| self.find_request(dest, named_src, in_reply_to));
-        let mut inherited_operation = None;
-        while let Some(request) = answered.map(|index| &mut self.rows[index]) {
-            request.answer.get_or_insert(row);
-            answered = request.original;
-            inherited_operation = request.operation;
-        }
+        let inherited_operation = answered.and_then(|request| self.mark_answered(request, row));
+
         let msg_id = parse_number(header.msg_id);
-        let names_client = role(endpoint_names[1]) == EndpointRole::Client;
+        let [_, sender_name, _] = endpoint_names;
+        let names_client = role(sender_name) == EndpointRole::Client;
+        let mut src = writer;
         let mut original = None;
-        if src != named_src {
-            original = self.find_request(named_src, src, msg_id);
-        } else if names_client {
-            // Maelstrom and Eddy 0.2.4 record no writer. A client sends a request only once, so a copy stems from its node.
-            original = self
-                .find_request(src, src, msg_id)
-                .filter(|&first| self.rows[first].dest != dest);
-            src = original.map_or(src, |first| self.rows[first].dest);
+        if writer != named_src {
+            original = self.find_request(named_src, writer, msg_id);
+        } else if names_client
+            && let Some(first) = self.find_request(writer, writer, msg_id)
+            && self.rows[first].dest != dest
+        {
+            // Maelstrom and Eddy 0.2.4 record no writer. A client sends a request only once, so a
+            // copy comes from the node that received the request.
+            original = Some(first);
+            src = self.rows[first].dest;
         }
         if let Some(id) = msg_id {
-            let receiver = (!names_client || src != named_src).then_some(dest);
+            let is_from_client = names_client && src == named_src;
+            let receiver = if is_from_client { None } else { Some(dest) };
             self.requests.insert((named_src, receiver, id), row);
         }
         if row == 0 {
             self.first_id = id;
         }
-        let start = self.bodies.len();
-        let end = floor_char_boundary(body, MAX_BODY_BYTES);
-        self.bodies.push_str(&body[..end]);
-        if end < body.len() {
-            self.bodies.push('…');
-        }
+        let body_range = self.store_body(body);
         self.event_count += 1;
         self.rows.push(MessageRow {
             sent_order: self.event_count,
@@ -311,8 +308,32 @@ impl MessageTable {
             operation: operation.or(inherited_operation),
             answer: None,
             msg_id,
-            body: start..self.bodies.len(),
+            body: body_range,
         });
+    }
+
+    /// Records the row `reply` as an answer to the row `request`, and to each request that it
+    /// relays. Returns the operation of the original request.
+    fn mark_answered(&mut self, mut request: usize, reply: usize) -> Option<usize> {
+        loop {
+            let row = &mut self.rows[request];
+            row.answer.get_or_insert(reply);
+            match row.original {
+                Some(original) => request = original,
+                None => return row.operation,
+            }
+        }
+    }
+
+    /// Appends a body to `bodies`, truncated if it is very long. Returns its byte range.
+    fn store_body(&mut self, body: &str) -> Range<usize> {
+        let start = self.bodies.len();
+        let end = floor_char_boundary(body, MAX_BODY_BYTES);
+        self.bodies.push_str(&body[..end]);
+        if end < body.len() {
+            self.bodies.push('…');
+        }
+        start..self.bodies.len()
     }
 
     fn add_fate(&mut self, at: i64, id: u64, fate: Fate) {
@@ -333,7 +354,10 @@ impl MessageTable {
                 self.event_count += 1;
                 row.received_order = self.event_count;
             }
-            _ if row.fate.is_none() => (row.fate, row.ended_us) = (Some(fate), Some(at)),
+            _ if row.fate.is_none() => {
+                row.fate = Some(fate);
+                row.ended_us = Some(at);
+            }
             _ => {}
         }
     }
@@ -376,7 +400,7 @@ impl MessageTable {
         match row.fate {
             Some(Fate::Partitioned) => "a partition dropped the message".to_owned(),
             Some(Fate::Lost) => "the network lost the message".to_owned(),
-            Some(Fate::ReceiverDown) => format!("{} was down", self.ends(row)[1]),
+            Some(Fate::ReceiverDown) => format!("{} was down", self.endpoints[row.dest]),
             _ => "it was still in flight at the end".to_owned(),
         }
     }
@@ -391,7 +415,8 @@ impl MessageTable {
     /// endpoint name, such as `c3`. The second map gives the last node that the process contacted.
     pub fn endpoints_by_process(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
-        let mut endpoints_by_process = BTreeMap::new();
+        let mut clients = BTreeMap::new();
+        let mut nodes = BTreeMap::new();
         for row in self
             .rows
             .iter()
@@ -399,15 +424,12 @@ impl MessageTable {
         {
             let operation = row.operation.and_then(|index| history.get(index));
             if let Some(Process::Client(process)) = operation.map(|op| op.process) {
-                endpoints_by_process.insert(process, self.ends(row));
+                let [client, node] = self.ends(row);
+                clients.insert(process, client);
+                nodes.insert(process, node);
             }
         }
-        [0, 1].map(|end| {
-            endpoints_by_process
-                .iter()
-                .map(|(process, ends)| (*process, ends[end]))
-                .collect()
-        })
+        [clients, nodes]
     }
 
     /// Returns the indices of the endpoints in display order: nodes, then services, then clients. Each group is sorted

@@ -35,12 +35,16 @@ impl StateLog {
                 _ => None,
             })
             .collect();
-        let names = states.iter().take(1).flat_map(|(_, state)| state.keys());
-        let mut fields: Vec<Field<'_>> = names
+        let Some((_, first_state)) = states.first() else {
+            return Vec::new();
+        };
+        let mut fields: Vec<Field<'_>> = first_state
+            .keys()
             .filter_map(|name| Field::of(name, &states))
             .filter(|field| (2..=VALUES_MAX).contains(&field.values.len()))
             .collect();
-        // A field that sets one node apart says more than one that differs everywhere.
+        // Quantities come first. Then sort by the number of values, because a field that sets one
+        // node apart says more than one that differs everywhere.
         fields.sort_by_key(|field| (!field.is_quantity, field.values.len()));
         if !fields.first().is_some_and(|field| field.is_quantity) {
             return Vec::new();
