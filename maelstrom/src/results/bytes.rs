@@ -28,10 +28,17 @@ fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow>
 
 /// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.
 pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
-    let bytes = server_messages(messages)
-        .map(|row| (!messages.is_body_truncated(row)).then(|| messages.body(row).len()))
-        .sum::<Option<usize>>()?;
-    (operations > 0 && !messages.is_truncated()).then(|| bytes as f64 / operations as f64)
+    if operations == 0 || messages.is_truncated() {
+        return None;
+    }
+    let mut bytes = 0;
+    for row in server_messages(messages) {
+        if messages.is_body_truncated(row) {
+            return None;
+        }
+        bytes += messages.body(row).len();
+    }
+    Some(bytes as f64 / operations as f64)
 }
 
 impl RunResult {
@@ -39,11 +46,9 @@ impl RunResult {
     pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
         if let Some(metrics) = &mut self.metrics
             && let Some(messages) = read_messages()
+            && let Some(bytes) = measure_bytes_per_op(&messages, metrics.operations)
         {
-            let bytes = measure_bytes_per_op(&messages, metrics.operations);
-            metrics
-                .values
-                .extend(bytes.map(|bytes| (bytes_per_op(), bytes)));
+            metrics.values.insert(bytes_per_op(), bytes);
         }
         self
     }

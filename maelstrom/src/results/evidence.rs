@@ -20,22 +20,14 @@ impl RunResult {
     ) -> RunResult {
         let diagnosis = results.diagnosis();
         let stall = results.stall_diagnosis();
-        // If the diagnosis explains a warning, its headline is that warning's text with the cause.
         let mut warnings = warnings.to_vec();
-        let explained_warning = diagnosis.and_then(|diagnosis| {
-            let position = warnings
-                .iter()
-                .position(|warning| warning.kind.name() == diagnosis.anomaly)?;
-            Some((position, diagnosis.cause.as_ref()?))
-        });
-        if let Some((position, cause)) = explained_warning {
-            warnings[position].first += &format!(": {cause}");
-        }
+        let explains_warning =
+            diagnosis.is_some_and(|diagnosis| add_cause_to_warning(&mut warnings, diagnosis));
         let cause_name = diagnosis.and_then(|diagnosis| diagnosis.cause_name);
         // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
         let is_aside = results.verdict() == Verdict::Valid
             && stall.is_none()
-            && explained_warning.is_none()
+            && !explains_warning
             && cause_name.is_some();
         let mut evidence = evidence_lines(results, stacks);
         evidence.extend(stacks.note());
@@ -62,7 +54,21 @@ impl RunResult {
     }
 }
 
-/// Returns the exchange, what replays showed, and the facts. Below stacks, it does not add that no cause was found.
+/// Appends the cause in `diagnosis` to the warning that it explains, so that the warning reads like
+/// the diagnosis's headline. Returns `false` if there is no such warning or no cause.
+fn add_cause_to_warning(warnings: &mut [Warning], diagnosis: &Explanation) -> bool {
+    let warning = warnings
+        .iter_mut()
+        .find(|warning| warning.kind.name() == diagnosis.anomaly);
+    let (Some(warning), Some(cause)) = (warning, &diagnosis.cause) else {
+        return false;
+    };
+    warning.first += &format!(": {cause}");
+    true
+}
+
+/// Returns the exchange, the outcome of any replays, and the facts. If there are stacks to show,
+/// the remark that no cause was found is omitted.
 pub fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> {
     let mut lines = results.event_lines();
     if let Some(diagnosis) = results.diagnosis()

@@ -24,16 +24,9 @@ pub struct MachineLoad {
 impl MachineLoad {
     /// Returns the load average of the last minute, or `None` if the system does not report it.
     pub(super) fn current() -> Option<MachineLoad> {
-        let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
-            let sysctl_output = spawn(
-                Command::new("sysctl")
-                    .args(["-n", "vm.loadavg"])
-                    .stdout(Stdio::piped())
-                    .stderr(Stdio::null()),
-            )
-            .and_then(Child::wait_with_output);
-            String::from_utf8(sysctl_output.ok()?.stdout).ok()
-        })?;
+        let text = fs::read_to_string("/proc/loadavg")
+            .ok()
+            .or_else(read_sysctl_averages)?;
         Some(MachineLoad {
             average: parse_average(&text)?,
             cores: std::thread::available_parallelism().ok()?.get(),
@@ -71,6 +64,17 @@ impl fmt::Display for MachineLoad {
         let cores = counted(self.cores, "core");
         write!(f, "load {:.1} on {cores}", self.average)
     }
+}
+
+/// Returns the load averages as `sysctl` prints them, for a system without `/proc`.
+fn read_sysctl_averages() -> Option<String> {
+    let mut command = Command::new("sysctl");
+    command
+        .args(["-n", "vm.loadavg"])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null());
+    let output = spawn(&mut command).and_then(Child::wait_with_output).ok()?;
+    String::from_utf8(output.stdout).ok()
 }
 
 /// Returns the first number in `text`. macOS prints `{ 1.53 1.41 1.38 }`, with the decimal separator of the locale.

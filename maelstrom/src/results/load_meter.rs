@@ -62,10 +62,12 @@ impl Sampler {
         let take_samples = move || {
             let mut samples = Vec::new();
             loop {
-                samples.extend(MachineLoad::current().map(|load| Sample {
-                    at: Instant::now(),
-                    load,
-                }));
+                if let Some(load) = MachineLoad::current() {
+                    samples.push(Sample {
+                        at: Instant::now(),
+                        load,
+                    });
+                }
                 if end.recv_timeout(SAMPLE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                     return samples;
                 }

@@ -16,11 +16,15 @@ impl RunResult {
 
     /// Returns whether the run's [reason](RunResult::reason) states `warning`, or the cause of which it is a symptom.
     pub fn reason_covers(&self, warning: &Warning) -> bool {
+        if self.covered_warnings.contains(&warning.kind) {
+            return true;
+        }
+        if self.has_bug() && self.is_covered_by_breach(warning) {
+            return true;
+        }
         let is_proof = self.bug_warning() == Some(warning);
         let is_symptom = warning.kind.recovery_status().is_some();
         match self.ending() {
-            _ if self.covered_warnings.contains(&warning.kind) => true,
-            _ if self.has_bug() && self.is_covered_by_breach(warning) => true,
             Ending::Late => warning.kind == WarningKind::LateValues,
             Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,
             Ending::ScheduleMismatch => warning.kind == WarningKind::ScheduleMismatch,
@@ -33,8 +37,9 @@ impl RunResult {
             ),
             Ending::Stuck | Ending::ProvenBug => is_proof,
             Ending::Anomaly => {
-                is_symptom && self.cause_name.is_some()
-                    || is_proof && self.describe_stall().is_some()
+                let states_cause = is_symptom && self.cause_name.is_some();
+                let states_stall = is_proof && self.describe_stall().is_some();
+                states_cause || states_stall
             }
             _ => false,
         }
@@ -177,30 +182,30 @@ impl RunResult {
             _ => "Stuck",
         };
         let finding = self.stall_headline.as_ref().unwrap_or(&bug_warning.first);
-        match self.problem() {
-            _ if self.verdict() == Some(Verdict::Valid) => Some(format!(
+        if self.verdict() == Some(Verdict::Valid) {
+            return Some(format!(
                 "{status_label}, although the run is valid: {finding}"
-            )),
-            // The checker only complains that too few requests succeeded, or misses values for the same reason.
-            _ if self.stall_headline.is_some() || !self.has_anomaly() => {
-                Some(format!("{status_label}: {finding}"))
-            }
-            // A node that has stopped cannot resend a value, so that comes before the fate of the value.
-            Some(anomaly)
-                if has_only_missing_values(&self.anomalies)
-                    && self.warning(WarningKind::SilentNode).is_some() =>
-            {
-                Some(format!(
-                    "{status_label}: {finding}. The run is also invalid: {anomaly}"
-                ))
-            }
-            Some(anomaly)
-                if has_only_missing_values(&self.anomalies) && self.cause_name.is_none() =>
-            {
-                let anomaly = anomaly.trim_end_matches('.');
-                Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
-            }
-            _ => None,
+            ));
+        }
+        // The checker only found too few successful requests, or values that are missing because of
+        // the same stall.
+        if self.stall_headline.is_some() || !self.has_anomaly() {
+            return Some(format!("{status_label}: {finding}"));
+        }
+        if !has_only_missing_values(&self.anomalies) {
+            return None;
+        }
+        let anomaly = self.problem()?;
+        if self.warning(WarningKind::SilentNode).is_some() {
+            // A node that has stopped cannot resend a value, so the stall is mentioned first.
+            Some(format!(
+                "{status_label}: {finding}. The run is also invalid: {anomaly}"
+            ))
+        } else if self.cause_name.is_none() {
+            let anomaly = anomaly.trim_end_matches('.');
+            Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
+        } else {
+            None
         }
     }
 }

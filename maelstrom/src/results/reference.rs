@@ -119,8 +119,10 @@ impl Reference {
 
     /// Returns the name that tables show, such as `star`, `hardened` or `hardened, frugal`.
     pub(crate) fn display_name(&self) -> String {
+        if !self.is_hardened_solution() {
+            return self.name.clone();
+        }
         match self.args.last() {
-            _ if !self.is_hardened_solution() => self.name.clone(),
             Some(profile) => format!("{HARDENED_STRATEGY}, {profile}"),
             None => HARDENED_STRATEGY.to_owned(),
         }

@@ -34,13 +34,15 @@ pub struct Refusals {
 impl Refusals {
     pub fn count(history: &History) -> Refusals {
         let mut refusals = Refusals::default();
-        // Kafka's `crash`, for example, is an operation without a request.
-        for (_, completion) in history
-            .pairs()
-            .filter(|(it, _)| !NEVER_OK.contains(&&*it.f))
-        {
+        for (invocation, completion) in history.pairs() {
+            // Kafka's `crash`, for example, is an operation without a request.
+            if NEVER_OK.contains(&&*invocation.f) {
+                continue;
+            }
             refusals.requests += 1;
-            refusals.refused += usize::from(completion.is_some_and(is_refusal));
+            if completion.is_some_and(is_refusal) {
+                refusals.refused += 1;
+            }
         }
         refusals
     }
@@ -51,11 +53,12 @@ impl Refusals {
 
     /// Returns the totals of `runs`, as in `440 refused requests out of 450`, if most requests of any run were refused.
     pub fn describe(runs: &[Refusals]) -> Option<String> {
+        if !runs.iter().any(|run| run.are_majority()) {
+            return None;
+        }
         let refused = counted(runs.iter().map(|run| run.refused).sum(), "refused request");
         let requests: usize = runs.iter().map(|run| run.requests).sum();
-        runs.iter()
-            .any(|run| run.are_majority())
-            .then(|| format!("{refused} out of {requests}"))
+        Some(format!("{refused} out of {requests}"))
     }
 }
 

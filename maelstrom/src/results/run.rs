@@ -127,17 +127,8 @@ impl RunResult {
                 warning.kind.proves_bug() || warning.kind == WarningKind::LateValues;
             decides_ending || !breach.is_some_and(|breach| breach.causes(warning))
         });
-        let timeouts = match (results.timeout_diagnosis(), results.timeouts()) {
-            (Some(story), _) => Some(story.headline()),
-            (None, Some(timeouts))
-                if results.verdict() == Verdict::Valid && results.stall_diagnosis().is_none() =>
-            {
-                Some(format!("{timeouts}."))
-            }
-            _ => None,
-        };
         RunResult {
-            timeouts,
+            timeouts: timeout_sentence(results),
             summary: results.summary(),
             breach: breach.cloned(),
             is_valid_in_eddy: is_valid_in_eddy(&edn),
@@ -240,11 +231,12 @@ impl RunResult {
         if !self.has_bug() {
             return None;
         }
-        // If a stall is explained, its warning goes with that explanation.
+        // `false` sorts first. Prefer a warning that adds something to the protocol error, and then
+        // one that belongs to the explained stall.
         ending::proofs(&self.warnings).min_by_key(|warning| {
-            let is_aside =
+            let is_unrelated_to_stall =
                 self.stall_headline.is_some() && warning.kind.recovery_status().is_none();
-            (self.is_covered_by_breach(warning), is_aside)
+            (self.is_covered_by_breach(warning), is_unrelated_to_stall)
         })
     }
 
@@ -276,20 +268,22 @@ impl RunResult {
 
     /// Returns how the run ended.
     pub(crate) fn ending(&self) -> Ending {
-        match (self.excused_as, &self.metrics) {
-            (Some(ending), _) => ending,
-            (None, None) => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
-            (None, Some(metrics)) => Observations {
-                verdict: metrics.verdict,
-                failures: &self.anomalies,
-                warnings: &self.warnings,
-                recovery: self.recovery_observation,
-                is_swarm_run: self.is_swarm_run,
-                is_valid_in_eddy: self.is_valid_in_eddy,
-                has_denied_warnings: self.denied_warnings.is_some(),
-            }
-            .ending(),
+        if let Some(ending) = self.excused_as {
+            return ending;
         }
+        let Some(metrics) = &self.metrics else {
+            return Ending::of_aborted_run(&self.warnings, self.breach.as_ref());
+        };
+        let observations = Observations {
+            verdict: metrics.verdict,
+            failures: &self.anomalies,
+            warnings: &self.warnings,
+            recovery: self.recovery_observation,
+            is_swarm_run: self.is_swarm_run,
+            is_valid_in_eddy: self.is_valid_in_eddy,
+            has_denied_warnings: self.denied_warnings.is_some(),
+        };
+        observations.ending()
     }
 
     /// Returns what the run says about the program.
@@ -329,12 +323,16 @@ impl RunResult {
 
     /// Returns a one-line description of the bug that this run revealed, if any.
     pub fn bug_reason(&self) -> Option<String> {
-        self.has_bug().then(|| match &self.breach {
+        if !self.has_bug() {
+            return None;
+        }
+        let reason = self.reason();
+        match &self.breach {
             Some(breach) if self.ending() != Ending::DeniedWarning => {
-                breach.introduce(&self.reason())
+                Some(breach.introduce(&reason))
             }
-            _ => self.reason(),
-        })
+            _ => Some(reason),
+        }
     }
 
     /// Returns the path of the run's `index.html`. If that page does not exist, returns the run's directory instead.
@@ -344,6 +342,17 @@ impl RunResult {
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
     }
+}
+
+/// Returns the sentence for [`RunResult::timeouts`].
+fn timeout_sentence(results: &Results) -> Option<String> {
+    if let Some(diagnosis) = results.timeout_diagnosis() {
+        return Some(diagnosis.headline());
+    }
+    let timeouts = results.timeouts()?;
+    let is_only_problem =
+        results.verdict() == Verdict::Valid && results.stall_diagnosis().is_none();
+    is_only_problem.then(|| format!("{timeouts}."))
 }
 
 /// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
@@ -360,21 +369,29 @@ pub fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
 /// Counts the operations of a key-value workload that failed because a compare-and-set found another value, or because
 /// a key did not exist yet. Such failures lower the fraction of successful operations although they are correct.
 pub fn count_mismatches(history: &History) -> usize {
-    let is_mismatch = |operation: &&Operation| {
-        let error = operation.error.as_deref().and_then(Value::as_seq);
-        let name = error.and_then(|parts| parts.first()?.as_keyword());
-        operation.kind == Kind::Fail
-            && matches!(
-                (&*operation.f, name),
-                ("cas", Some("precondition-failed" | "key-does-not-exist"))
-                    | ("read", Some("key-does-not-exist"))
-            )
-    };
     // Without compare-and-set, the workload is one whose reads must not fail, such as a counter.
-    if history.iter().any(|operation| &*operation.f == "cas") {
-        history.iter().filter(is_mismatch).count()
-    } else {
-        0
+    if !history.iter().any(|operation| &*operation.f == "cas") {
+        return 0;
+    }
+    history
+        .iter()
+        .filter(|operation| is_mismatch(operation))
+        .count()
+}
+
+fn is_mismatch(operation: &Operation) -> bool {
+    if operation.kind != Kind::Fail {
+        return false;
+    }
+    let error = operation.error.as_deref().and_then(Value::as_seq);
+    let error_name = error.and_then(|parts| parts.first()?.as_keyword());
+    match &*operation.f {
+        "cas" => matches!(
+            error_name,
+            Some("precondition-failed" | "key-does-not-exist")
+        ),
+        "read" => error_name == Some("key-does-not-exist"),
+        _ => false,
     }
 }
 

@@ -86,10 +86,10 @@ impl SuiteResult {
             Assessment::Solved if self.is_interrupted => {
                 Assessment::Inconclusive("Interrupted before all runs had finished".to_owned())
             }
-            Assessment::Solved => self
-                .skip_reason
-                .clone()
-                .map_or(Assessment::Solved, Assessment::Inconclusive),
+            Assessment::Solved => match &self.skip_reason {
+                Some(reason) => Assessment::Inconclusive(reason.clone()),
+                None => Assessment::Solved,
+            },
             assessment => assessment,
         }
     }
@@ -101,11 +101,14 @@ impl SuiteResult {
 
     /// Returns `met`, `NOT MET`, `inconclusive` or `skipped`.
     pub fn outcome_label(&self) -> &'static str {
-        match self.assessment() {
-            _ if self.skip_reason.is_some() => "skipped",
-            Assessment::Inconclusive(_) => "inconclusive",
-            _ if self.is_passing() => "met",
-            _ => "NOT MET",
+        if self.skip_reason.is_some() {
+            "skipped"
+        } else if matches!(self.assessment(), Assessment::Inconclusive(_)) {
+            "inconclusive"
+        } else if self.is_passing() {
+            "met"
+        } else {
+            "NOT MET"
         }
     }
 
@@ -165,51 +168,66 @@ impl SuiteResult {
     /// Returns the index of the run that best shows why the suite failed. This is the first incorrect run, or else the
     /// first run with timeouts, or else the first run that misses a target.
     pub fn failing_run_index(&self) -> Option<usize> {
-        let runs = || self.runs.iter();
-        runs().position(RunResult::has_bug).or_else(|| {
-            let first_miss = runs().position(|run| self.failure_reason(run).is_some())?;
-            Some(self.timeout_run_index().unwrap_or(first_miss))
-        })
+        if let Some(index) = self.runs.iter().position(RunResult::has_bug) {
+            return Some(index);
+        }
+        let first_miss = self
+            .runs
+            .iter()
+            .position(|run| self.failure_reason(run).is_some())?;
+        Some(self.timeout_run_index().unwrap_or(first_miss))
     }
 
+    /// Returns the index of the run that deserves a closer look: the one that shows why the suite
+    /// failed or is inconclusive, or else the first with timeouts or a handler problem.
+    pub fn notable_run_index(&self) -> Option<usize> {
+        self.failing_run_index()
+            .or_else(|| self.inconclusive_run_index())
+            .or_else(|| self.timeout_run_index())
+            .or_else(|| self.handler_problem_run_index())
+    }
+
+    /// Returns the index of the first run that has a verdict but is inconclusive.
+    fn inconclusive_run_index(&self) -> Option<usize> {
+        self.runs
+            .iter()
+            .position(|run| run.verdict().is_some() && run.conclusion() == Conclusion::Inconclusive)
+    }
+
+    /// Returns the index of the first run outside a swarm in which requests timed out.
     fn timeout_run_index(&self) -> Option<usize> {
         self.runs
             .iter()
             .position(|run| run.timeouts.is_some() && !run.is_swarm_run)
     }
 
+    /// Returns the index of the first run with a handler problem, if the result reports any.
+    fn handler_problem_run_index(&self) -> Option<usize> {
+        let is_reported = self.handler_problems().is_some();
+        if !is_reported {
+            return None;
+        }
+        self.runs.iter().position(|run| {
+            let refuses_most_requests = !run.is_swarm_run && run.refusals.are_majority();
+            run.warnings.iter().any(is_handler_problem) || refuses_most_requests
+        })
+    }
+
     /// Returns the run whose timeouts the result reports, if it reports any.
     pub fn run_with_timeouts(&self) -> Option<&RunResult> {
         let index = self.timeout_run_index()?;
-        (self.notable_run_index() == Some(index) && self.is_correct()).then(|| &self.runs[index])
+        let is_main_finding = self.notable_run_index() == Some(index) && self.is_correct();
+        is_main_finding.then(|| &self.runs[index])
     }
 
     /// Describes the timeouts, unless they are in the reason for the assessment already.
     pub fn timeout_note(&self) -> Option<String> {
-        self.run_with_timeouts()?;
-        match self.assessment() {
-            Assessment::NotSolved(_) => None,
-            Assessment::Solved | Assessment::Inconclusive(_) => describe_timeouts(&self.runs),
+        if self.run_with_timeouts().is_none()
+            || matches!(self.assessment(), Assessment::NotSolved(_))
+        {
+            return None;
         }
-    }
-
-    /// Returns the index of the run that deserves a closer look: the one that shows why the suite failed or is
-    /// inconclusive, or else the first with timeouts or a handler problem.
-    pub fn notable_run_index(&self) -> Option<usize> {
-        let is_inconclusive = |run: &RunResult| {
-            run.verdict().is_some() && run.conclusion() == Conclusion::Inconclusive
-        };
-        let has_handler_problem = |run: &RunResult| {
-            run.warnings.iter().any(is_handler_problem)
-                || !run.is_swarm_run && run.refusals.are_majority()
-        };
-        self.failing_run_index()
-            .or_else(|| self.runs.iter().position(is_inconclusive))
-            .or_else(|| self.timeout_run_index())
-            .or_else(|| {
-                self.handler_problems()?;
-                self.runs.iter().position(has_handler_problem)
-            })
+        describe_timeouts(&self.runs)
     }
 
     /// Returns whether the suite is solved on its histories alone, because the recovery check does not apply.
@@ -270,6 +288,9 @@ impl SuiteResult {
     /// Explains a low fraction of successful operations, if ordinary answers of a key-value store contribute to it.
     pub fn mismatch_note(&self) -> Option<String> {
         let mismatches: usize = self.runs.iter().map(|run| run.mismatches).sum();
+        if mismatches == 0 {
+            return None;
+        }
         let failures: f64 = self
             .runs
             .iter()
@@ -278,20 +299,22 @@ impl SuiteResult {
                 Some((1.0 - metrics.values.get(&Metric::Ok)?) * metrics.operations as f64)
             })
             .sum();
-        (mismatches > 0).then(|| {
-            format!(
-                "{mismatches} of {failures:.0} failed operations are correct answers: a compare-and-set found another \
-                 value, or a key did not exist yet."
-            )
-        })
+        Some(format!(
+            "{mismatches} of {failures:.0} failed operations are correct answers: a \
+             compare-and-set found another value, or a key did not exist yet."
+        ))
     }
 
     /// Counts the unanswered requests, the panics and the refusals in all runs of a solved suite. Returns `None` if there
     /// are none worth a mention, or if the suite is not solved.
     pub fn handler_problems(&self) -> Option<String> {
         // A swarm's faults are so frequent that a correct node may refuse most requests.
-        let regular_runs = self.runs.iter().filter(|run| !run.is_swarm_run);
-        let refusals = Vec::from_iter(regular_runs.map(|run| run.refusals));
+        let refusals: Vec<_> = self
+            .runs
+            .iter()
+            .filter(|run| !run.is_swarm_run)
+            .map(|run| run.refusals)
+            .collect();
         let warnings = self.runs.iter().flat_map(|run| &run.warnings);
         let problems = format_handler_problems(warnings, &refusals)?;
         (self.assessment() == Assessment::Solved).then_some(problems)
@@ -308,9 +331,12 @@ impl SuiteResult {
 
     /// Returns the first [aside](RunResult::aside) of the runs, preferring the run that deserves a closer look.
     pub fn aside(&self) -> Option<&str> {
-        let notable_run = self.notable_run_index().map(|index| &self.runs[index]);
-        let mut runs = notable_run.into_iter().chain(&self.runs);
-        runs.find_map(|run| run.aside.as_deref())
+        if let Some(index) = self.notable_run_index()
+            && let Some(aside) = &self.runs[index].aside
+        {
+            return Some(aside);
+        }
+        self.runs.iter().find_map(|run| run.aside.as_deref())
     }
 
     /// Returns whether both results are of one suite on one harness. The programs may differ.
@@ -348,15 +374,13 @@ impl SuiteResult {
 
     /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
     pub fn caveats(&self) -> impl Iterator<Item = String> {
-        // The sentence about the timeouts counts the unanswered requests too.
-        let mut warnings = self.runs.iter().flat_map(|run| &run.warnings);
-        let has_other_problem = warnings.any(|warning| {
-            is_handler_problem(warning) && warning.kind != WarningKind::UnansweredRequest
-        }) || self.runs.iter().any(|run| run.refusals.are_majority());
-        let handler_caveat = if self.run_with_timeouts().is_none() || has_other_problem {
-            self.handler_caveat()
-        } else {
+        // The note about the timeouts already counts the unanswered requests.
+        let repeats_timeout_note =
+            self.run_with_timeouts().is_some() && !self.has_problem_besides_unanswered_requests();
+        let handler_caveat = if repeats_timeout_note {
             None
+        } else {
+            self.handler_caveat()
         };
         let caveats = [
             handler_caveat,
@@ -365,6 +389,17 @@ impl SuiteResult {
             self.rate_caveat(),
         ];
         caveats.into_iter().flatten()
+    }
+
+    fn has_problem_besides_unanswered_requests(&self) -> bool {
+        let has_other_warning = self
+            .runs
+            .iter()
+            .flat_map(|run| &run.warnings)
+            .any(|warning| {
+                is_handler_problem(warning) && warning.kind != WarningKind::UnansweredRequest
+            });
+        has_other_warning || self.runs.iter().any(|run| run.refusals.are_majority())
     }
 
     /// Joins all caveats into one line, including the caveat about the machine's load. Returns `None` if there are no

@@ -88,33 +88,46 @@ pub(super) fn missed_targets(
     targets: &BTreeMap<Metric, f64>,
     target_label: &str,
 ) -> Vec<String> {
-    let describe_miss = |(metric, &target): (&Metric, &f64)| {
-        let incomplete_metrics = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
-            !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
-        });
-        if let Some(metrics) = incomplete_metrics {
-            return Some(missing_metric_message(metric, metrics));
-        }
-        let value = worst_value(runs, metric).filter(|&v| !metric.is_within(v, target))?;
-        let mut value_text = format_metric_value(metric, value);
-        // Print more digits if the rounded value would appear to meet the target.
-        if value_text
-            .parse()
-            .is_ok_and(|v| metric.is_within(v, target))
-        {
-            value_text = rounded(value, 7);
-        }
-        let direction = if metric.has_lower_bound_target() {
-            "below"
-        } else {
-            "above"
-        };
-        let (name, unit) = description_and_unit(metric);
-        Some(format!(
-            "{name} is {value_text}{unit}, {direction} {target_label} of {target}{unit}"
-        ))
+    targets
+        .iter()
+        .filter_map(|(metric, &target)| describe_miss(runs, metric, target, target_label))
+        .collect()
+}
+
+/// Returns the message for one target, or `None` if every run meets it.
+fn describe_miss(
+    runs: &[RunResult],
+    metric: &Metric,
+    target: f64,
+    target_label: &str,
+) -> Option<String> {
+    let incomplete_metrics = runs.iter().filter_map(RunResult::metrics).find(|metrics| {
+        !metrics.values.contains_key(metric) && !metrics.unmeasured.contains(metric)
+    });
+    if let Some(metrics) = incomplete_metrics {
+        return Some(missing_metric_message(metric, metrics));
+    }
+    let value = worst_value(runs, metric)?;
+    if metric.is_within(value, target) {
+        return None;
+    }
+    let mut value_text = format_metric_value(metric, value);
+    // Print more digits if the rounded value would appear to meet the target.
+    if value_text
+        .parse()
+        .is_ok_and(|shown| metric.is_within(shown, target))
+    {
+        value_text = rounded(value, 7);
+    }
+    let direction = if metric.has_lower_bound_target() {
+        "below"
+    } else {
+        "above"
     };
-    targets.iter().filter_map(describe_miss).collect()
+    let (name, unit) = description_and_unit(metric);
+    Some(format!(
+        "{name} is {value_text}{unit}, {direction} {target_label} of {target}{unit}"
+    ))
 }
 
 /// Returns a noun phrase that describes the metric, and the metric's unit.
