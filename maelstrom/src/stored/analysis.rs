@@ -52,7 +52,7 @@ pub struct Analysis {
     pub trace: RunTrace,
     /// The text of `messages.jsonl`, if it was converted from Maelstrom's journal.
     pub message_log: Option<String>,
-    /// What is incomplete or cannot be read, each in a line.
+    /// One line for each part of the run that is incomplete or cannot be read.
     pub problems: Vec<String>,
     /// How Maelstrom's verdict differs from that in `results`, if it does.
     pub disagreement: Option<Disagreement>,
@@ -100,33 +100,42 @@ impl RunResult {
             };
         };
         let mut result = RunResult::with_evidence(results, history, warnings, &Stacks::default());
+        let is_valid_on_maelstrom = verdict == Verdict::Valid;
         let has_missed_anomaly = is_anomaly_missed(verdict, results);
+        let proves_bug = has_missed_anomaly || proofs(warnings).next().is_some();
         let mut remarks = Vec::new();
-        // The reason for a failed run begins with the breach anyway.
-        if verdict == Verdict::Valid && !has_missed_anomaly && proofs(warnings).next().is_none() {
-            remarks.extend(results.breach().map(|breach| breach.headline.clone()));
-            remarks.extend(result.aside.take());
-        }
-        remarks.extend(disagreement.iter().map(Disagreement::to_string));
-        if disagreement.is_some() && !has_missed_anomaly {
-            if verdict == Verdict::Valid && !results.is_explained_by_breach() {
-                remarks.extend(result.problem());
+        // Only a run that passes needs these remarks. The reason for a failed run already begins
+        // with the breach.
+        if is_valid_on_maelstrom && !proves_bug {
+            if let Some(breach) = results.breach() {
+                remarks.push(breach.headline.clone());
             }
-            // Without such a proof, Maelstrom's verdict decides.
+            if let Some(aside) = result.aside.take() {
+                remarks.push(aside);
+            }
+        }
+        if let Some(disagreement) = disagreement {
+            remarks.push(disagreement.to_string());
+        }
+        // Maelstrom's verdict prevails, unless Eddy proves an anomaly that Maelstrom missed.
+        if disagreement.is_some() && !has_missed_anomaly {
+            if is_valid_on_maelstrom
+                && !results.is_explained_by_breach()
+                && let Some(problem) = result.problem()
+            {
+                remarks.push(problem);
+            }
             result.anomalies = self.anomalies;
             result.is_valid_in_eddy = false;
-            if verdict == Verdict::Valid || results.verdict() == Verdict::Valid {
+            if is_valid_on_maelstrom || results.verdict() == Verdict::Valid {
                 result.explanation = self.explanation;
                 result.main_reason = self.main_reason;
                 result.summary = None;
             }
         }
-        remarks.extend(
-            analysis
-                .problems
-                .iter()
-                .map(|problem| format!("Note: {problem}.")),
-        );
+        for problem in &analysis.problems {
+            remarks.push(format!("Note: {problem}."));
+        }
         RunResult {
             metrics: self.metrics,
             operations: self.operations,
@@ -210,9 +219,8 @@ impl Checker<'_> {
             return results;
         };
         let actual_count = results.stats().overall.total() as u64;
-        if let Some(expected_count) = directory
-            .operation_count()
-            .filter(|&count| count > actual_count)
+        if let Some(expected_count) = directory.operation_count()
+            && expected_count > actual_count
         {
             problems.push(format!(
                 "the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?"

@@ -7,9 +7,11 @@ use eddy_harness::store::{RunDirectory, failed_checkers};
 use eddy_harness::text::cut_off;
 
 use crate::check::{Results, Verdict};
+use crate::edn::Value;
 use crate::results::first_statement;
 
-/// The explanation that follows has Eddy's finding in full.
+/// The maximum length of Eddy's finding in a reason. The explanation that is printed after the
+/// reason has the full finding.
 const FINDING_CHARS_MAX: usize = 120;
 
 /// The anomalies for which Eddy has a stricter rule than Maelstrom, each with the difference.
@@ -46,22 +48,19 @@ impl Disagreement {
         if maelstrom == eddy {
             return None;
         }
-        let failures = results.failures();
-        let stricter_rule = STRICTER_RULES
-            .iter()
-            .find(|(anomaly, _)| failures.len() == 1 && failures.contains(*anomaly));
-        let maelstrom_finding = directory
-            .maelstrom_failure()
-            .map(|failure| failure.to_string())
-            .or_else(|| Some(format!("Maelstrom reports {}", failed_checkers(&stored)?)));
-        let eddy_finding = results
-            .reasons()
-            .and_then(|reasons| first_statement(&reasons))
-            .map(|finding| format!("Eddy reports {}", cut_off(&finding, FINDING_CHARS_MAX)));
-        let reason = match stricter_rule {
-            _ if results.is_interrupted() => "the stored history is incomplete".to_owned(),
-            Some((_, difference)) if maelstrom == Verdict::Valid => (*difference).to_owned(),
-            _ => Vec::from_iter(maelstrom_finding.into_iter().chain(eddy_finding)).join(", and "),
+        let reason = if results.is_interrupted() {
+            "the stored history is incomplete".to_owned()
+        } else if maelstrom == Verdict::Valid
+            && let Some(difference) = stricter_rule(results)
+        {
+            difference.to_owned()
+        } else {
+            let findings = [maelstrom_finding(directory, &stored), eddy_finding(results)];
+            findings
+                .into_iter()
+                .flatten()
+                .collect::<Vec<_>>()
+                .join(", and ")
         };
         Some(Disagreement {
             maelstrom,
@@ -69,6 +68,34 @@ impl Disagreement {
             reason,
         })
     }
+}
+
+/// Returns how Eddy's rule differs, if the only anomaly in `results` is one of `STRICTER_RULES`.
+fn stricter_rule(results: &Results) -> Option<&'static str> {
+    let failures = results.failures();
+    if failures.len() != 1 {
+        return None;
+    }
+    STRICTER_RULES
+        .into_iter()
+        .find(|(anomaly, _)| failures.contains(*anomaly))
+        .map(|(_, difference)| difference)
+}
+
+fn maelstrom_finding(directory: &RunDirectory, stored_results: &Value) -> Option<String> {
+    if let Some(failure) = directory.maelstrom_failure() {
+        return Some(failure.to_string());
+    }
+    let checkers = failed_checkers(stored_results)?;
+    Some(format!("Maelstrom reports {checkers}"))
+}
+
+fn eddy_finding(results: &Results) -> Option<String> {
+    let finding = first_statement(&results.reasons()?)?;
+    Some(format!(
+        "Eddy reports {}",
+        cut_off(&finding, FINDING_CHARS_MAX)
+    ))
 }
 
 impl fmt::Display for Disagreement {

@@ -43,12 +43,19 @@ pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
     if runs.iter().all(|run| is_copied_link(run)) && directory.join("store").is_dir() {
         runs = find_runs(&directory.join("store"));
     }
-    if !runs.is_empty() {
-        return runs;
+    if runs.is_empty() {
+        runs_of_workload(directory)
+    } else {
+        runs
     }
+}
+
+/// Returns the runs in `directory`, newest first, if it is the directory of a workload in a store.
+fn runs_of_workload(directory: &Path) -> Vec<PathBuf> {
     let Ok(workload) = directory.canonicalize() else {
-        return runs;
+        return Vec::new();
     };
+    // The parent in the path is not the store if the path ends in `..` or is a symlink.
     let store = match directory.file_name().and(directory.parent()) {
         Some(parent) if parent != Path::new("") && !directory.is_symlink() => parent.to_owned(),
         _ => directory.join(".."),
@@ -70,7 +77,13 @@ pub fn store_of(run: &Path) -> &Path {
 
 /// Returns whether two paths lead to the same run, possibly through a link such as `latest`.
 pub fn is_same_run(a: &Path, b: &Path) -> bool {
-    a == b || matches!((a.canonicalize(), b.canonicalize()), (Ok(a), Ok(b)) if a == b)
+    if a == b {
+        return true;
+    }
+    match (a.canonicalize(), b.canonicalize()) {
+        (Ok(a), Ok(b)) => a == b,
+        _ => false,
+    }
 }
 
 /// Returns whether a directory contains a run.

@@ -21,28 +21,46 @@ const ROUNDING_ERROR: f64 = 0.01;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
+    /// The run has metrics and revealed no bug.
     Counted,
     /// The run is in progress, the harness has failed, or the run's test was canceled.
     Unfinished,
+    /// The final reads lack values that the nodes had acknowledged.
     LostValues,
     /// The run failed in another way, or aborted.
     Failed,
 }
 
-/// What a comparison needs to know about a run.
+impl Status {
+    fn of(result: &RunResult) -> Status {
+        let metrics = result.metrics();
+        if metrics.is_some_and(|metrics| lost_value_count(metrics) > 0) {
+            Status::LostValues
+        } else if result.has_bug() {
+            Status::Failed
+        } else if metrics.is_some() {
+            Status::Counted
+        } else {
+            Status::Unfinished
+        }
+    }
+}
+
+/// The metrics and the outcome of one run, for comparisons between builds.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Measurement {
     /// The time of the run, in the format of the name of a run's directory.
     pub time: String,
-    /// An ID that the runs of one test in one command share. Only the metrics log has it.
+    /// An ID that is shared by all runs of one test within one command. Only the metrics log
+    /// stores it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub series: Option<String>,
     pub bench: Bench,
     pub status: Status,
     /// The value of each metric, by its name.
     pub metrics: BTreeMap<String, f64>,
-    /// Why the run failed, in the words of its own result.
+    /// Why the run failed; see [`RunResult::bug_reason`].
     pub reason: Option<String>,
     /// What else went wrong; see [`RunResult::aside`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,27 +81,14 @@ impl Measurement {
         record: RunRecord,
         tags: Vec<SuiteTag>,
     ) -> Measurement {
-        let status = match result.metrics() {
-            Some(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
-            _ if result.has_bug() => Status::Failed,
-            Some(_) => Status::Counted,
-            None => Status::Unfinished,
-        };
-        let values = result
-            .metrics()
-            .into_iter()
-            .flat_map(|metrics| &metrics.values);
         Measurement {
             time: ZonedDateTime::now()
                 .strftime("%Y%m%dT%H%M%S.%3f%z")
                 .to_string(),
             series: None,
             bench,
-            status,
-            metrics: values
-                .filter(|(_, value)| value.is_finite())
-                .map(|(metric, value)| (metric.name().to_owned(), *value))
-                .collect(),
+            status: Status::of(result),
+            metrics: finite_metrics(result),
             reason: result.bug_reason(),
             aside: result.aside.clone(),
             operations: result.operations,
@@ -99,7 +104,8 @@ impl Measurement {
         self.status = Status::Unfinished;
     }
 
-    /// Describes a stored run, except for its [bytes](Measurement::read_stored_messages).
+    /// Describes a stored run. The bytes per operation are missing until
+    /// [`Measurement::read_stored_messages`] adds them.
     pub fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
@@ -130,10 +136,9 @@ impl Measurement {
             && let Some(directory) = &self.directory
             && let Ok(history) = RunDirectory::open(directory).history()
             && let Ok(Some(messages)) = read_messages(directory, &history)
+            && let Some(bytes) = measure_bytes_per_op(&messages, self.operations)
         {
-            let bytes = measure_bytes_per_op(&messages, self.operations);
-            self.metrics
-                .extend(bytes.map(|bytes| (bytes_per_op().name().to_owned(), bytes)));
+            self.metrics.insert(bytes_per_op().name().to_owned(), bytes);
         }
     }
 
@@ -146,28 +151,41 @@ impl Measurement {
 
     /// Returns whether both runs simulate the same seed.
     pub fn has_seed_of(&self, other: &Measurement) -> bool {
-        [self.bench, other.bench] == [Bench::Simulated; 2] && self.record.seed == other.record.seed
+        self.bench == Bench::Simulated
+            && other.bench == Bench::Simulated
+            && self.record.seed == other.record.seed
     }
 
-    /// Returns whether the same seed gave different results, which it does not for one deterministic program.
+    /// Returns whether the same seed gave different results in the two runs. That cannot happen if
+    /// both ran the same deterministic program.
     pub fn contradicts(&self, other: &Measurement) -> bool {
-        let differs = |(name, value): (&String, &f64)| {
-            let other_value = other.metrics.get(name);
-            other_value.is_some_and(|other| (other - value).abs() > ROUNDING_ERROR)
-        };
+        let are_finished = self.status != Status::Unfinished && other.status != Status::Unfinished;
+        if !self.has_seed_of(other) || !are_finished {
+            return false;
+        }
         // Whether a run fails also depends on its command, for example on `--deny-warnings`.
         let has_same_rules = self.series.is_some()
             && other.series.is_some()
             && self.record.command == other.record.command;
-        self.has_seed_of(other)
-            && ![self.status, other.status].contains(&Status::Unfinished)
-            && (self.metrics.iter().any(differs) || has_same_rules && self.status != other.status)
+        let status_differs = has_same_rules && self.status != other.status;
+        status_differs || self.any_metric_differs(other)
+    }
+
+    /// Compares the metrics that both runs have, and ignores differences that rounding explains.
+    fn any_metric_differs(&self, other: &Measurement) -> bool {
+        self.metrics.iter().any(|(name, value)| {
+            other
+                .metrics
+                .get(name)
+                .is_some_and(|other_value| (other_value - value).abs() > ROUNDING_ERROR)
+        })
     }
 
     pub fn has_failed(&self) -> bool {
         matches!(self.status, Status::Failed | Status::LostValues)
     }
 
+    /// Returns the machine's load during the run, if the machine was overloaded.
     pub fn overload(&self) -> Option<MachineLoad> {
         self.load.filter(|load| load.is_overloaded())
     }
@@ -177,12 +195,27 @@ impl Measurement {
     }
 }
 
+/// Returns a run's metrics by name, except for those that are infinite or NaN.
+fn finite_metrics(result: &RunResult) -> BTreeMap<String, f64> {
+    let Some(metrics) = result.metrics() else {
+        return BTreeMap::new();
+    };
+    metrics
+        .values
+        .iter()
+        .filter(|(_, value)| value.is_finite())
+        .map(|(metric, value)| (metric.name().to_owned(), *value))
+        .collect()
+}
+
 /// Returns the harness that performed a stored run.
 pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
-    // A node without a program ran in the in-process simulator.
     if directory.is_maelstrom_run() {
-        Bench::Maelstrom
-    } else if record.program.is_empty()
+        return Bench::Maelstrom;
+    }
+    // A node without a program ran in the in-process simulator.
+    let ran_in_process = record.program.is_empty();
+    if ran_in_process
         || test_options(record)
             .iter()
             .any(|option| option == "--simulate")

@@ -58,8 +58,36 @@ pub fn finished_runs(
     let is_wanted = |bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
         selects(bench, record, tags) && !test_options(record).iter().any(|word| word == "--shrunk")
     };
-    // A full disk may have cut a line short, which must not hide the others.
+    let mut runs = read_log(store);
+    let logged: BTreeSet<_> = runs
+        .iter()
+        .filter_map(|run| run.directory.clone())
+        .collect();
+    runs.retain(|run| is_wanted(run.bench, &run.record, &run.tags));
+    for path in find_runs(store) {
+        let directory = RunDirectory::open(&path);
+        if logged.contains(&path) {
+            continue;
+        }
+        let Ok(Some(record)) = directory.record() else {
+            continue;
+        };
+        let bench = bench_of(&directory, &record);
+        let tags = SuiteTag::of_run(&directory, Some(&record));
+        if is_wanted(bench, &record, &tags) {
+            let run = StoredRun::read(&directory);
+            runs.push(Measurement::from_stored(&directory, &run));
+        }
+    }
+    runs.retain(|run| run.status != Status::Unfinished);
+    runs.sort_by(|a, b| b.time.cmp(&a.time));
+    runs
+}
+
+/// Returns the runs in the log of `store`, last line first.
+fn read_log(store: &Path) -> Vec<Measurement> {
     let log = fs::read(store.join(FILE_NAME)).unwrap_or_default();
+    // A full disk may have cut a line short, which must not hide the others.
     let mut runs: Vec<Measurement> = log
         .rsplit(|byte| *byte == b'\n')
         .filter_map(|line| serde_json::from_slice(line).ok())
@@ -70,26 +98,5 @@ pub fn finished_runs(
             *directory = store.join(path_in_store);
         }
     }
-    let logged: BTreeSet<_> = runs
-        .iter()
-        .filter_map(|run| run.directory.clone())
-        .collect();
-    runs.retain(|run| is_wanted(run.bench, &run.record, &run.tags));
-    for path in find_runs(store) {
-        let directory = RunDirectory::open(&path);
-        if !logged.contains(&path)
-            && let Ok(Some(record)) = directory.record()
-            && is_wanted(
-                bench_of(&directory, &record),
-                &record,
-                &SuiteTag::of_run(&directory, Some(&record)),
-            )
-        {
-            let run = StoredRun::read(&directory);
-            runs.push(Measurement::from_stored(&directory, &run));
-        }
-    }
-    runs.retain(|run| run.status != Status::Unfinished);
-    runs.sort_by(|a, b| b.time.cmp(&a.time));
     runs
 }

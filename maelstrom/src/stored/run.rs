@@ -46,11 +46,12 @@ pub struct StoredRun {
 impl StoredRun {
     /// Reads a run. The history of an Eddy run is skipped, because `results.json` has all its metrics.
     pub fn read(directory: &RunDirectory) -> StoredRun {
-        let history = directory
-            .is_maelstrom_run()
-            .then(|| directory.history().ok())
-            .flatten();
-        StoredRun::with_history(directory, &history.unwrap_or_default())
+        let history = if directory.is_maelstrom_run() {
+            directory.history().unwrap_or_default()
+        } else {
+            History::default()
+        };
+        StoredRun::with_history(directory, &history)
     }
 
     /// Reads a run, and uses `history` to compute the request latencies. Maelstrom stores no explanation, so its runs are
@@ -154,22 +155,18 @@ impl StoredRun {
     pub fn details(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         let cause = self.cause().unwrap_or_default();
-        let reports = result.explanation.iter().flat_map(|text| text.lines());
-        let warnings = result
-            .warnings
-            .iter()
-            .filter(|warning| !result.reason_covers(warning));
-        result
-            .evidence
-            .iter()
-            .cloned()
-            .chain(
-                reports
-                    .filter(|line| !cause.contains(line))
-                    .map(str::to_owned),
-            )
-            .chain(warnings.map(|warning| format!("warning: {warning}")))
-            .reduce(|text, line| text + "\n" + &line)
+        let mut lines = result.evidence.clone();
+        for line in result.explanation.as_deref().unwrap_or_default().lines() {
+            if !cause.contains(line) {
+                lines.push(line.to_owned());
+            }
+        }
+        for warning in &result.warnings {
+            if !result.reason_covers(warning) {
+                lines.push(format!("warning: {warning}"));
+            }
+        }
+        (!lines.is_empty()).then(|| lines.join("\n"))
     }
 }
 
@@ -216,9 +213,13 @@ fn read_metrics(directory: &RunDirectory, results: &Value, history: &History) ->
 
 fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
     let json = directory.results_json().unwrap_or_default();
-    let text = json["explanation"]["text"].as_str().map(str::to_owned);
-    text.or_else(|| Some(directory.maelstrom_failure()?.to_string()))
-        .or_else(|| failed_checkers(results))
+    if let Some(text) = json["explanation"]["text"].as_str() {
+        return Some(text.to_owned());
+    }
+    match directory.maelstrom_failure() {
+        Some(failure) => Some(failure.to_string()),
+        None => failed_checkers(results),
+    }
 }
 
 /// Returns the name of a run's workload, which is the name of the run's parent directory.
@@ -238,18 +239,25 @@ fn format_program(command: &[String], run_directory: &Path) -> String {
         .unwrap_or_else(|_| run_directory.to_owned());
     let store = store_of(&run_directory);
     let store_parent = store.parent().unwrap_or(store);
-    let words = command.iter().map(|word| {
-        let path = Path::new(word);
-        let relative = path.strip_prefix(store_parent).unwrap_or(path);
-        match (path.parent().and_then(Path::file_name), path.file_name()) {
-            (Some(parent), Some(name)) if parent == "bin" && relative.is_absolute() => {
-                name.as_ref()
-            }
-            _ => relative,
-        }
-    });
-    let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
+    let words: Vec<_> = command
+        .iter()
+        .map(|word| shorten_path(Path::new(word), store_parent).to_string_lossy())
+        .collect();
     words.join(" ")
+}
+
+/// Makes `path` relative to `base`. Outside `base`, a program in a `bin` directory is reduced to
+/// its file name.
+fn shorten_path<'a>(path: &'a Path, base: &Path) -> &'a Path {
+    let relative = path.strip_prefix(base).unwrap_or(path);
+    let is_in_bin = path
+        .parent()
+        .and_then(Path::file_name)
+        .is_some_and(|name| name == "bin");
+    match path.file_name() {
+        Some(name) if is_in_bin && relative.is_absolute() => Path::new(name),
+        _ => relative,
+    }
 }
 
 #[cfg(test)]
