@@ -96,70 +96,50 @@ impl ChallengeReport<'_> {
     fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
         let result = &self.results[index];
         let spec = &self.jobs[index].spec;
-        let assessment = result.assessment();
         // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
         let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
-        let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
-        remarks.extend(result.timeout_note().map(|note| wrap_text(&note, "")));
-        remarks.extend(result.aside().map(|aside| wrap_text(aside, "")));
-        remarks.extend(featured_run.and_then(crash_details));
-        remarks.extend(featured_run.into_iter().flat_map(detail_lines));
-        if assessment == Assessment::Solved && !spec.config.faults().is_empty() {
-            remarks.extend(
-                Recoveries(&result.runs)
-                    .success_message(&*spec.workload)
-                    .map(str::to_owned),
-            );
-        }
-        // A caveat is a note that qualifies the result. If the program has a bug, omit the caveats about the request
-        // rate and the machine's load, which are then irrelevant. Keep only the caveat that the user has changed the
-        // test's options.
-        let caveat = if result.is_correct() {
-            result.joined_caveats()
-        } else {
-            result.custom_options_caveat()
-        };
-        remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
-        if result.is_correct()
-            && let Some(note) = result.mismatch_note()
-        {
-            remarks.push(wrap_text(&note, ""));
-        }
-        let warnings = warning_lines(result).into_iter().take(WARNINGS_MAX);
-        remarks.extend(warnings.map(|warning| wrap_text(&warning.text, "")));
-        let mut sections = vec![String::from_iter(
-            remarks.iter().map(|remark| format!("{remark}\n")),
-        )];
+        let mut sections = vec![format_remarks(spec, result, featured_run)];
         // The metrics of a program with a bug mean nothing, and would push its explanation off the screen.
-        if self.builds.is_some() || !result.runs.iter().any(RunResult::has_bug) {
-            sections.extend(format_metrics(line, result, self.builds));
+        let shows_metrics = self.builds.is_some() || result.is_correct();
+        if shows_metrics && let Some(metrics) = format_metrics(line, result, self.builds) {
+            sections.push(metrics);
         }
-        let mut footer_rows = Vec::new();
-        let name = result.suite.short_name();
-        let is_worth_replaying =
-            assessment != Assessment::Solved || result.notable_run_index().is_some();
-        if is_worth_replaying
-            && let Some(run) = featured_run
-            && let Some(command) = replay_command(name, self.config, spec, run)
-        {
-            footer_rows.push(vec!["replay:".to_owned(), command]);
-        }
-        if let Some(report) = featured_run.and_then(RunResult::report_path) {
-            footer_rows.push(vec!["report:".to_owned(), report.display().to_string()]);
-        }
-        if matches!(assessment, Assessment::NotSolved(_))
-            && let Some(section) = featured_run.and_then(|run| section_for(result, run))
-        {
-            let text = format!("{} ({})", section.link, section.idea);
-            footer_rows.push(vec!["lesson:".to_owned(), text]);
-        }
-        footer_rows.extend(
-            self.next_steps(spec, result, featured_run)
-                .into_iter()
-                .map(|step| vec!["next:".to_owned(), step]),
-        );
-        sections.push(align_columns(&footer_rows));
+        sections.push(self.format_footer(spec, result, featured_run));
         sections.join("\n").trim_end().to_owned()
+    }
+
+    /// Formats the replay command, the paths of the report and the lesson, and the next steps.
+    fn format_footer(
+        &self,
+        spec: &TestSpec,
+        result: &SuiteResult,
+        featured_run: Option<&RunResult>,
+    ) -> String {
+        let mut rows = Vec::new();
+        let mut add_row = |label: &str, text: String| rows.push(vec![label.to_owned(), text]);
+        if let Some(run) = featured_run {
+            let assessment = result.assessment();
+            let name = result.suite.short_name();
+            let is_worth_replaying =
+                assessment != Assessment::Solved || result.notable_run_index().is_some();
+            if is_worth_replaying
+                && let Some(command) = replay_command(name, self.config, spec, run)
+            {
+                add_row("replay:", command);
+            }
+            if let Some(report) = run.report_path() {
+                add_row("report:", report.display().to_string());
+            }
+            if matches!(assessment, Assessment::NotSolved(_))
+                && let Some(section) = section_for(result, run)
+            {
+                add_row("lesson:", format!("{} ({})", section.link, section.idea));
+            }
+        }
+        for step in self.next_steps(spec, result, featured_run) {
+            add_row("next:", step);
+        }
+        align_columns(&rows)
     }
 
     /// Returns the commands that the user could run next. Most end with a shell comment that says what they do.
@@ -197,15 +177,14 @@ impl ChallengeReport<'_> {
         let mut steps = Vec::new();
         if let Some(run) = featured_run
             && run.exchange_filter.is_none()
+            && let Some(command) = command_for_run(run, "messages", "every message of the run")
         {
-            steps.extend(command_for_run(run, "messages", "every message of the run"));
+            steps.push(command);
         }
         let can_shrink = result.bench == Bench::Simulated
             && !self.reporting.shrink
             && self.config.shrunk.is_none()
-            && featured_run.is_some_and(|run| {
-                run.has_shrinkable_finding() || !run.anomalies.is_empty() && !breaks_protocol(run)
-            });
+            && featured_run.is_some_and(is_worth_shrinking);
         if can_shrink {
             let eddy = own_program_name();
             let name = result.suite.short_name();
@@ -219,6 +198,56 @@ impl ChallengeReport<'_> {
         }
         steps
     }
+}
+
+/// Formats the explanation of a result, followed by its caveats and warnings.
+fn format_remarks(
+    spec: &TestSpec,
+    result: &SuiteResult,
+    featured_run: Option<&RunResult>,
+) -> String {
+    let assessment = result.assessment();
+    let mut remarks = Vec::new();
+    if let Some(reason) = assessment.reason() {
+        remarks.push(wrap_text(reason, ""));
+    }
+    if let Some(note) = result.timeout_note() {
+        remarks.push(wrap_text(&note, ""));
+    }
+    if let Some(aside) = result.aside() {
+        remarks.push(wrap_text(aside, ""));
+    }
+    if let Some(run) = featured_run {
+        if let Some(details) = crash_details(run) {
+            remarks.push(details);
+        }
+        remarks.extend(detail_lines(run));
+    }
+    if assessment == Assessment::Solved
+        && !spec.config.faults().is_empty()
+        && let Some(message) = Recoveries(&result.runs).success_message(&*spec.workload)
+    {
+        remarks.push(message.to_owned());
+    }
+    // If the program has a bug, the caveats about the request rate and the machine's load are
+    // irrelevant. Keep only the caveat that the user has changed the test's options.
+    let caveat = if result.is_correct() {
+        result.joined_caveats()
+    } else {
+        result.custom_options_caveat()
+    };
+    if let Some(caveat) = caveat {
+        remarks.push(wrap_text(&caveat, ""));
+    }
+    if result.is_correct()
+        && let Some(note) = result.mismatch_note()
+    {
+        remarks.push(wrap_text(&note, ""));
+    }
+    for warning in warning_lines(result).into_iter().take(WARNINGS_MAX) {
+        remarks.push(wrap_text(&warning.text, ""));
+    }
+    remarks.iter().map(|remark| format!("{remark}\n")).collect()
 }
 
 /// Returns the commands that search for deeper bugs and that start the next challenge.
@@ -333,6 +362,12 @@ fn program_options(config: &TestConfig) -> String {
         ..TestConfig::default()
     };
     program.to_shell()
+}
+
+/// Returns whether a smaller run would make a failure easier to understand.
+fn is_worth_shrinking(run: &RunResult) -> bool {
+    let has_shrinkable_anomaly = !run.anomalies.is_empty() && !breaks_protocol(run);
+    run.has_shrinkable_finding() || has_shrinkable_anomaly
 }
 
 /// Returns whether the nodes refuse requests, ignore requests or send malformed messages. Such a failure would be no

@@ -3,8 +3,7 @@
 use super::scorecard::{Comparison, ScorecardLine};
 use crate::report::BuildComparison;
 use crate::results::{
-    Bench, MISSING_BYTES_NOTE, Metric, Reference, RunResult, SuiteResult, bytes_per_op,
-    format_metric_or_dash,
+    Bench, MISSING_BYTES_NOTE, Metric, Reference, SuiteResult, bytes_per_op, format_metric_or_dash,
 };
 use crate::table::{Table, wrap_text};
 
@@ -15,14 +14,10 @@ pub(super) fn format_metrics(
     result: &SuiteResult,
     builds: Option<&BuildComparison>,
 ) -> Option<String> {
-    result.runs.iter().find_map(RunResult::metrics)?;
-    let mut metrics = result.suite.shown_metrics.clone();
-    if line.has_multiple_nodes() {
-        metrics.extend(Metric::MAIN);
-        metrics.push(bytes_per_op());
+    if result.runs.iter().all(|run| run.metrics().is_none()) {
+        return None;
     }
-    metrics.push(Metric::Ok);
-    let comparisons = line.comparisons(&metrics);
+    let comparisons = line.comparisons(&shown_metrics(line, result));
     let has_limits = comparisons.iter().any(Comparison::has_limit);
     let solutions = if result.has_own_options() {
         Reference::solutions(&line.suite, result.runs.len())
@@ -32,7 +27,9 @@ pub(super) fn format_metrics(
     let seeds: Vec<u64> = result.runs.iter().filter_map(|run| run.seed).collect();
 
     let mut header = vec!["worst run", "yours"];
-    header.extend(builds.map(|_| "previous build"));
+    if builds.is_some() {
+        header.push("previous build");
+    }
     if has_limits {
         header.push("Fly.io's limit");
     }
@@ -53,32 +50,33 @@ pub(super) fn format_metrics(
         };
         let [name, user_value, limit, _] = comparison.cells();
         let mut cells = vec![name, user_value];
-        // The worst run of a build that failed is the failure. Its other runs would flatter it.
-        cells.extend(previous.map(|build| match build.failure() {
-            Some(_) => "–".to_owned(),
-            None => format_value(build.worst(metric, &seeds)),
-        }));
+        if let Some(previous) = previous {
+            // The worst run of a build that failed is the failure. Its other runs would flatter it.
+            cells.push(match previous.failure() {
+                Some(_) => "–".to_owned(),
+                None => format_value(previous.worst(metric, &seeds)),
+            });
+        }
         if has_limits {
             cells.push(limit);
         }
-        cells.extend(
-            solutions
-                .iter()
-                .map(|(_, solution)| format_value(solution.worst(metric))),
-        );
+        for (_, solution) in &solutions {
+            cells.push(format_value(solution.worst(metric)));
+        }
         table.push(cells);
         if has_gap && *metric == bytes_per_op() {
             notes.push(MISSING_BYTES_NOTE.to_owned());
         }
     }
-    if let Some(previous) = previous.filter(|build| build.failure().is_none()) {
-        notes.extend(previous.note_on_other_runs(&seeds, result.runs.len()));
+    if let Some(previous) = previous
+        && previous.failure().is_none()
+        && let Some(note) = previous.note_on_other_runs(&seeds, result.runs.len())
+    {
+        notes.push(note);
     }
-    notes.extend(
-        solutions
-            .first()
-            .map(|(_, ours)| describe_our_runs(ours, result)),
-    );
+    if let Some((_, ours)) = solutions.first() {
+        notes.push(describe_our_runs(ours, result));
+    }
     let mut text = table.to_text();
     text.extend(notes.iter().map(|note| wrap_text(note, "") + "\n"));
     if let Some(builds) = builds
@@ -87,6 +85,17 @@ pub(super) fn format_metrics(
         text += &format!("\n{}\n", builds.to_summary());
     }
     Some(text)
+}
+
+/// Returns the metrics that get a row even if they have no limit.
+fn shown_metrics(line: &ScorecardLine, result: &SuiteResult) -> Vec<Metric> {
+    let mut metrics = result.suite.shown_metrics.clone();
+    if line.has_multiple_nodes() {
+        metrics.extend(Metric::MAIN);
+        metrics.push(bytes_per_op());
+    }
+    metrics.push(Metric::Ok);
+    metrics
 }
 
 /// Says how the measurement of our solutions differs from that of the user's program.

@@ -52,46 +52,48 @@ impl Case {
 
     /// Creates the test case for a run. `problem` is the reason why the run failed, if it did.
     fn from_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
-        let replay_warning = run.warning(WarningKind::ReplayDiffers);
-        let format_failure = |problem: Option<String>| {
-            let lines = [
-                problem,
-                run.explanation.clone(),
-                run.denied_warnings.clone(),
-                run.bug_warning().map(|bug| format!("warning: {bug}")),
-                replay_warning.map(|warning| format!("warning: {warning}")),
-                run.replay_command
-                    .as_ref()
-                    .map(|command| format!("\nreplay: {command}")),
-            ];
-            Vec::from_iter(lines.into_iter().flatten()).join("\n")
+        let Some(metrics) = run.metrics() else {
+            return Case::aborted(name, &failure_text(run, None));
         };
-        match run.metrics() {
-            None => Case::aborted(name, &format_failure(None)),
-            Some(metrics) if problem.is_some() => Case::new(
-                name,
-                metrics.length,
-                CaseOutcome::Failed(format_failure(problem)),
-            ),
-            Some(metrics) => Case::new(name, metrics.length, CaseOutcome::Passed),
-        }
+        let outcome = if problem.is_some() {
+            CaseOutcome::Failed(failure_text(run, problem))
+        } else {
+            CaseOutcome::Passed
+        };
+        Case::new(name, metrics.length, outcome)
     }
+}
+
+/// Returns `problem`, followed by the run's explanation, its warnings and its replay command.
+fn failure_text(run: &RunResult, problem: Option<String>) -> String {
+    let replay_warning = run.warning(WarningKind::ReplayDiffers);
+    let lines = [
+        problem,
+        run.explanation.clone(),
+        run.denied_warnings.clone(),
+        run.bug_warning().map(|bug| format!("warning: {bug}")),
+        replay_warning.map(|warning| format!("warning: {warning}")),
+        run.replay_command
+            .as_ref()
+            .map(|command| format!("\nreplay: {command}")),
+    ];
+    lines.into_iter().flatten().collect::<Vec<_>>().join("\n")
 }
 
 /// Returns a test case for each run of `job`, which runs one test with many seeds. Each case is named after its seed.
 /// A case fails only if its run found a bug, because performance is not assessed. If `is_incomplete` is true, all the
 /// unfinished runs are reported together as one extra case with an error.
 pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
-    let case = |run: &RunResult| {
-        Case::from_run(
-            &format!("seed {}", run.seed.unwrap_or_default()),
-            run,
-            run.bug_reason(),
-        )
-    };
-    let reason = "Eddy ended before this run had a verdict";
-    let placeholder = is_incomplete.then(|| Case::aborted(&job.seeds.to_string(), reason));
-    runs.iter().map(case).chain(placeholder).collect()
+    let mut cases = Vec::new();
+    for run in runs {
+        let name = format!("seed {}", run.seed.unwrap_or_default());
+        cases.push(Case::from_run(&name, run, run.bug_reason()));
+    }
+    if is_incomplete {
+        let reason = "Eddy ended before this run had a verdict";
+        cases.push(Case::aborted(&job.seeds.to_string(), reason));
+    }
+    cases
 }
 
 /// Returns a test case for each run of each test suite. A suite that was skipped or interrupted gets one extra case

@@ -99,6 +99,55 @@ impl Entry {
         };
         result.assessment()
     }
+
+    /// Returns the table cell that says whether this program solves `suite`.
+    fn assessment_mark(&self, suite: &Suite) -> &'static str {
+        if !self.result.is_correct() {
+            return "wrong";
+        }
+        match self.assessment(suite) {
+            Assessment::Solved => "✓",
+            Assessment::NotSolved(_) => "✗",
+            Assessment::Inconclusive(_) => "?",
+        }
+    }
+
+    /// Returns this program's row of the table.
+    fn cells(&self, suites: &[Suite]) -> Vec<String> {
+        let marker = if self.kind == Kind::Own { '→' } else { ' ' };
+        let name = shortened(&self.name, NAME_CHARS_MAX);
+        let mut cells = vec![format!("{marker} {name}")];
+        cells.extend(Metric::MAIN.iter().map(|metric| self.format_cell(metric)));
+        // The table has no room for the range of the bytes.
+        let bytes = self.metric_range(&bytes_per_op()).map(|span| span.median);
+        cells.push(format_metric_or_dash(&bytes_per_op(), bytes));
+        cells.extend(
+            suites
+                .iter()
+                .map(|suite| self.assessment_mark(suite).to_owned()),
+        );
+        cells
+    }
+
+    /// Explains why this program does not solve `suite`, or returns `None` if it does.
+    fn failure_note(&self, suite: &Suite) -> Option<String> {
+        let assessment = self.assessment(suite);
+        let reason = assessment.reason()?;
+        let misses_limit =
+            matches!(assessment, Assessment::NotSolved(_)) && self.result.is_correct();
+        let run_count = self.result.runs.len();
+        // The table has the median, but every run must be within the limits.
+        let scope = if misses_limit && run_count > 1 {
+            format!(", worst of {run_count} runs")
+        } else {
+            String::new()
+        };
+        Some(format!(
+            "{}, {}{scope}: {reason}",
+            self.name,
+            suite.short_name()
+        ))
+    }
 }
 
 impl Ranking {
@@ -153,19 +202,11 @@ impl Ranking {
     /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
     /// test harness.
     fn methodology(&self) -> String {
-        let describe = |is_user_program: bool| {
-            let entries = self.entries.iter();
-            let result = entries
-                .filter(|entry| (entry.kind == Kind::Own) == is_user_program)
-                .map(|entry| &entry.result)
-                .max_by_key(|result| result.runs.len())?;
-            let runs = match result.runs.len() {
-                1 => "One run".to_owned(),
-                count => format!("Median and range of {}", counted(count, "run")),
-            };
-            Some(format!("{runs} per program, {}.", result.bench.phrase()))
-        };
-        match (describe(true), describe(false)) {
+        let (own_entries, our_entries): (Vec<&Entry>, Vec<&Entry>) = self
+            .entries
+            .iter()
+            .partition(|entry| entry.kind == Kind::Own);
+        match (describe_runs(&own_entries), describe_runs(&our_entries)) {
             (Some(yours), Some(ours)) if yours != ours => format!("Yours: {yours}\nOurs:  {ours}"),
             (yours, ours) => yours.or(ours).unwrap_or_default(),
         }
@@ -193,25 +234,7 @@ impl Ranking {
         };
         entries.sort_by(|a, b| median_msgs_per_op(b).total_cmp(&median_msgs_per_op(a)));
         for entry in entries {
-            let marker = if entry.kind == Kind::Own { '→' } else { ' ' };
-            let mut cells = vec![format!(
-                "{marker} {}",
-                shortened(&entry.name, NAME_CHARS_MAX)
-            )];
-            cells.extend(Metric::MAIN.iter().map(|metric| entry.format_cell(metric)));
-            // The table has no room for the range of the bytes.
-            let bytes = entry.metric_range(&bytes_per_op()).map(|span| span.median);
-            cells.push(format_metric_or_dash(&bytes_per_op(), bytes));
-            cells.extend(self.suites.iter().map(|suite| {
-                let mark = match entry.assessment(suite) {
-                    _ if !entry.result.is_correct() => "wrong",
-                    Assessment::Solved => "✓",
-                    Assessment::NotSolved(_) => "✗",
-                    Assessment::Inconclusive(_) => "?",
-                };
-                mark.to_owned()
-            }));
-            table.push(cells);
+            table.push(entry.cells(&self.suites));
         }
         for suite in self.suites_with_limits() {
             let limit = |metric: &Metric| Some(format_bound(metric, *suite.limits.get(metric)?));
@@ -246,39 +269,21 @@ impl Ranking {
             } else {
                 1
             };
+            let reported_suites = &self.suites[..reported_suite_count];
             notes.extend(
-                self.suites[..reported_suite_count]
+                reported_suites
                     .iter()
-                    .filter_map(|suite| {
-                        let assessment = entry.assessment(suite);
-                        // The table has the median, but every run must be within the limits.
-                        let scope = match (&assessment, entry.result.runs.len()) {
-                            (Assessment::NotSolved(_), count @ 2..)
-                                if entry.result.is_correct() =>
-                            {
-                                format!(", worst of {count} runs")
-                            }
-                            _ => String::new(),
-                        };
-                        let name = suite.short_name();
-                        let reason = assessment.reason()?;
-                        Some(format!("{}, {name}{scope}: {reason}", entry.name))
-                    }),
+                    .filter_map(|suite| entry.failure_note(suite)),
             );
-            notes.extend(
-                entry
-                    .result
-                    .aside()
-                    .map(|aside| format!("{}: {aside}", entry.name)),
-            );
+            if let Some(aside) = entry.result.aside() {
+                notes.push(format!("{}: {aside}", entry.name));
+            }
         }
-        notes.extend(self.entries.iter().filter_map(|entry| {
-            Some(format!(
-                "{}: {}",
-                entry.name,
-                entry.result.joined_caveats()?
-            ))
-        }));
+        for entry in &self.entries {
+            if let Some(caveats) = entry.result.joined_caveats() {
+                notes.push(format!("{}: {caveats}", entry.name));
+            }
+        }
         let lacks_bytes = self.entries.iter().any(|entry| {
             entry.metric_range(&Metric::MsgsPerOp).is_some()
                 && entry.metric_range(&bytes_per_op()).is_none()
@@ -353,6 +358,19 @@ impl Ranking {
         };
         self.entries.iter().map(entry).collect()
     }
+}
+
+/// Describes the number of runs and the harness of the entry that has the most runs.
+fn describe_runs(entries: &[&Entry]) -> Option<String> {
+    let result = entries
+        .iter()
+        .map(|entry| &entry.result)
+        .max_by_key(|result| result.runs.len())?;
+    let runs = match result.runs.len() {
+        1 => "One run".to_owned(),
+        count => format!("Median and range of {}", counted(count, "run")),
+    };
+    Some(format!("{runs} per program, {}.", result.bench.phrase()))
 }
 
 /// Returns the file name of a program, or its whole path if another program has the same file name.

@@ -41,14 +41,17 @@ impl Recoveries<'_> {
                 "Recovered: after the faults, the cluster accepted writes and had every acknowledged value."
             }
         };
-        (self.count_with_status(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
+        let runs = self.0;
+        let have_all_recovered = self.count_with_status(RecoveryStatus::Recovered) == runs.len();
+        (!runs.is_empty() && have_all_recovered).then_some(text)
     }
 
     /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
     /// `None` if no run has the status `Recovered` or `Slow`.
     pub fn summary(&self) -> Option<String> {
-        self.recovery_results()
-            .find(|recovery| recovery.status <= RecoveryStatus::Slow)?;
+        if !self.recovery_results().any(has_recovered) {
+            return None;
+        }
         let counts = [
             (RecoveryStatus::Recovered, "recovered"),
             (RecoveryStatus::Slow, "slow"),
@@ -130,7 +133,7 @@ impl Recoveries<'_> {
             .iter()
             .rev()
             .filter_map(|run| Some((run.recovery.as_ref()?, run.seed?)))
-            .filter(|(recovery, _)| recovery.status <= RecoveryStatus::Slow)
+            .filter(|(recovery, _)| has_recovered(recovery))
             .filter_map(|(recovery, seed)| Some((recovery.measured_time?, seed)))
             .max_by_key(|(time, _)| *time)
     }
@@ -146,4 +149,9 @@ impl Recoveries<'_> {
         self.failover_attempts()
             .filter_map(|failover| failover.time)
     }
+}
+
+/// Returns whether the cluster returned to full service, even if slowly.
+fn has_recovered(recovery: &Recovery) -> bool {
+    recovery.status <= RecoveryStatus::Slow
 }

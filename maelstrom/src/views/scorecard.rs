@@ -133,7 +133,9 @@ impl ScorecardLine {
         if self.has_multiple_nodes() {
             metrics.extend([Metric::MsgsPerOp, bytes_per_op()]);
         }
-        metrics.extend(success_rate.filter(|rate| *rate < 1.0).map(|_| Metric::Ok));
+        if success_rate.is_some_and(|rate| rate < 1.0) {
+            metrics.push(Metric::Ok);
+        }
         self.comparisons(&metrics)
     }
 
@@ -285,15 +287,10 @@ impl Scorecard {
             };
             let caveat = line.result().and_then(SuiteResult::joined_caveats);
             let notes: Vec<String> = line.reason().into_iter().chain(caveat).collect();
-            let leading_cells = [line.title(), format!("{mark}{}", line.status())];
-            table.push(
-                [
-                    &leading_cells[..],
-                    &line.metric_cells(),
-                    &[notes.join("\n")],
-                ]
-                .concat(),
-            );
+            let mut cells = vec![line.title(), format!("{mark}{}", line.status())];
+            cells.extend(line.metric_cells());
+            cells.push(notes.join("\n"));
+            table.push(cells);
         }
         format!(
             "**Gossip Glomers: {}**\n\n{}\n{FOOTNOTE}",

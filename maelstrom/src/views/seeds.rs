@@ -107,9 +107,13 @@ impl Report<'_> {
 
     /// Returns the minimum, median and maximum of each metric over all runs.
     fn spreads(&self) -> BTreeMap<&Metric, Spread> {
-        let metrics = self.result.runs.iter().filter_map(RunResult::metrics);
-        let metrics: BTreeSet<&Metric> =
-            metrics.flat_map(|metrics| metrics.values.keys()).collect();
+        let metrics: BTreeSet<&Metric> = self
+            .result
+            .runs
+            .iter()
+            .filter_map(RunResult::metrics)
+            .flat_map(|metrics| metrics.values.keys())
+            .collect();
         metrics
             .into_iter()
             .filter_map(|metric| Some((metric, Spread::from_runs(&self.result.runs, metric)?)))
@@ -138,13 +142,17 @@ impl Report<'_> {
             self.metric_table(),
             self.warning_lines(),
         ];
-        let anomalies = self.group_runs(RunResult::failure_kinds);
-        paragraphs.extend(
-            anomalies
-                .iter()
-                .map(|(name, runs)| anomaly_lines(name, runs)),
-        );
+        for (name, runs) in self.group_runs(RunResult::failure_kinds) {
+            paragraphs.push(anomaly_lines(&name, &runs));
+        }
         paragraphs.push(self.replay_difference_lines());
+        paragraphs.push(self.footer());
+        paragraphs.retain(|paragraph| !paragraph.is_empty());
+        paragraphs.join("\n\n")
+    }
+
+    /// Returns the line that says how many seeds failed, and how long the runs took.
+    fn totals_line(&self) -> String {
         let time_phrase = if self.job.spec.config.is_simulated() {
             format!(
                 "{:.0} s of virtual time",
@@ -153,17 +161,22 @@ impl Report<'_> {
         } else {
             "real time,".to_owned()
         };
-        let mut footer = vec![format!(
-            "{} of {} failed{} ({time_phrase} in {:.1} s)",
+        let interrupt_phrase = if self.result.is_interrupted {
+            " before the interrupt"
+        } else {
+            ""
+        };
+        format!(
+            "{} of {} failed{interrupt_phrase} ({time_phrase} in {:.1} s)",
             self.failure_count(),
             counted(self.result.runs.len(), "seed"),
-            if self.result.is_interrupted {
-                " before the interrupt"
-            } else {
-                ""
-            },
             self.result.wall_time.as_secs_f64(),
-        )];
+        )
+    }
+
+    /// Returns the last paragraph, which has the totals and ends with the verdict.
+    fn footer(&self) -> String {
+        let mut footer = vec![self.totals_line()];
         if let Some(budget) = self.job.spec.config.crashes {
             footer.push(super::crashes::summary(&self.result.runs, budget));
         }
@@ -186,9 +199,7 @@ impl Report<'_> {
         let (notice, last_line) = verdict_lines(self.verdict(), bug, style);
         footer.extend(notice);
         footer.push(last_line);
-        paragraphs.push(footer.join("\n"));
-        paragraphs.retain(|paragraph| !paragraph.is_empty());
-        paragraphs.join("\n\n")
+        footer.join("\n")
     }
 
     fn metric_table(&self) -> String {
@@ -210,31 +221,39 @@ impl Report<'_> {
         let mut lines = Vec::new();
         for (kind, runs) in self.group_runs(warning_kinds) {
             lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
-            if let Some(warning) = runs[0].warning(kind)
+            let example = runs[0];
+            if let Some(warning) = example.warning(kind)
                 && kind.weight() != Weight::Note
             {
                 // `warning.first` describes the first occurrence of the warning.
                 lines.push(format!("  {}", cut_off(&warning.first, MAX_LINE_CHARS)));
-                lines.extend(
-                    runs[0]
-                        .replay_command
-                        .iter()
-                        .map(|command| format!("  replay: {command}")),
-                );
-                let report = runs[0].report_path();
-                lines.extend(report.map(|path| format!("  report: {}", path.display())));
+                if let Some(command) = &example.replay_command {
+                    lines.push(format!("  replay: {command}"));
+                }
+                if let Some(report) = example.report_path() {
+                    lines.push(format!("  report: {}", report.display()));
+                }
             }
         }
-        lines.extend(self.refusal_line());
+        if let Some(line) = self.refusal_line() {
+            lines.push(line);
+        }
         lines.join("\n")
     }
 
     /// Returns a warning about the valid runs in which most requests were refused. A swarm's faults excuse that.
     fn refusal_line(&self) -> Option<String> {
-        let runs = Vec::from_iter(self.result.runs.iter().filter(|run| {
-            !self.job.spec.config.swarm && !run.has_failed() && run.refusals.are_majority()
-        }));
-        let totals = Refusals::describe(&Vec::from_iter(runs.iter().map(|run| run.refusals)))?;
+        if self.job.spec.config.swarm {
+            return None;
+        }
+        let runs: Vec<&RunResult> = self
+            .result
+            .runs
+            .iter()
+            .filter(|run| !run.has_failed() && run.refusals.are_majority())
+            .collect();
+        let refusals: Vec<Refusals> = runs.iter().map(|run| run.refusals).collect();
+        let totals = Refusals::describe(&refusals)?;
         Some(format!("warning: {totals}: {}", seed_list(&runs)))
     }
 
@@ -336,17 +355,12 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
     if explanation.lines().count() > MAX_EXPLANATION_LINES {
         lines.push("…".to_owned());
     }
-    lines.extend(
-        first
-            .replay_command
-            .iter()
-            .map(|command| format!("replay: {command}")),
-    );
-    lines.extend(
-        first
-            .report_path()
-            .map(|page| format!("page:   {}", page.display())),
-    );
+    if let Some(command) = &first.replay_command {
+        lines.push(format!("replay: {command}"));
+    }
+    if let Some(page) = first.report_path() {
+        lines.push(format!("page:   {}", page.display()));
+    }
     lines.join("\n  ")
 }
 

@@ -84,22 +84,7 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
     if !results.iter().all(|result| is_hardened(&result.suite)) {
         return None;
     }
-    // The tests with limits on messages and latency show the difference best.
-    let with_limits = results
-        .iter()
-        .filter(|result| result.suite.limits.contains_key(&Metric::MsgsPerOp));
-    let candidates = with_limits.chain(results.iter().rev());
-    let (stored, bench) = candidates
-        .filter(|candidate| candidate.has_own_options())
-        .find_map(|result| {
-            let reference = Reference::for_suite(&result.suite)
-                .into_iter()
-                .find(Reference::is_one_file_solution)?;
-            Some((
-                reference.to_result(&result.suite, reference.runs.len()),
-                result.bench,
-            ))
-        })?;
+    let (stored, bench) = one_file_result(results)?;
     let metrics = Metric::MAIN.map(|metric| {
         let value = format_metric_or_dash(&metric, stored.worst(&metric));
         format!("{} {value}", metric.name())
@@ -120,6 +105,26 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
     ))
 }
 
+/// Returns the stored result of the one-file solution in one of the suites of `results`, and the
+/// harness that has just run that suite.
+fn one_file_result(results: &[SuiteResult]) -> Option<(SuiteResult, Bench)> {
+    // The tests with limits on messages and latency show the difference best.
+    let with_limits = results
+        .iter()
+        .filter(|result| result.suite.limits.contains_key(&Metric::MsgsPerOp));
+    for result in with_limits.chain(results.iter().rev()) {
+        if !result.has_own_options() {
+            continue;
+        }
+        let references = Reference::for_suite(&result.suite);
+        if let Some(reference) = references.into_iter().find(Reference::is_one_file_solution) {
+            let stored = reference.to_result(&result.suite, reference.runs.len());
+            return Some((stored, result.bench));
+        }
+    }
+    None
+}
+
 /// Returns the last lines of the output, which give the paths of the JSON results and of one report. If the suites are
 /// built in and all test the same program, further lines give the path of the challenge's lesson, and a command that
 /// examines the reported run.
@@ -134,14 +139,17 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             result.suite.label()
         ))
     };
-    lines.extend([featured].into_iter().chain(results).find_map(report));
-    if are_built_in
-        && results
-            .iter()
-            .all(|result| result.suite.bin == featured.suite.bin)
-    {
+    if let Some(line) = report(featured).or_else(|| results.iter().find_map(report)) {
+        lines.push(line);
+    }
+    let has_one_program = results
+        .iter()
+        .all(|result| result.suite.bin == featured.suite.bin);
+    if are_built_in && has_one_program {
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
-        lines.extend(traffic_command(featured).map(|command| format!("Next:   {command}")));
+        if let Some(command) = traffic_command(featured) {
+            lines.push(format!("Next:   {command}"));
+        }
     }
     lines.join("\n")
 }
@@ -265,10 +273,7 @@ impl Columns {
         let mut table = Table::new(self.header());
         for (index, result) in results.iter().enumerate() {
             table.push(self.cells(result));
-            let cause = abort_cause(result);
-            let has_same_cause =
-                |earlier: &&&SuiteResult| cause.is_some() && abort_cause(earlier) == cause;
-            match results[..index].iter().find(has_same_cause) {
+            match find_same_abort(&results[..index], result) {
                 Some(earlier) => table.push_note(&format!(
                     "Aborted with the same error as {}.",
                     earlier.suite.name
@@ -278,6 +283,18 @@ impl Columns {
         }
         table
     }
+}
+
+/// Returns the first of `others` that aborted with the same error as `result`.
+fn find_same_abort<'a>(
+    others: &[&'a SuiteResult],
+    result: &SuiteResult,
+) -> Option<&'a SuiteResult> {
+    let cause = abort_cause(result)?;
+    others
+        .iter()
+        .copied()
+        .find(|other| abort_cause(other).is_some_and(|other_cause| other_cause == cause))
 }
 
 /// Returns the words of the error that aborted a suite's first run. The names of the nodes are left out, because it is
@@ -323,7 +340,7 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     text
 }
 
-/// Returns the worst verdict of any run.
+/// Returns the worst verdict of any run. A run that aborted is worse than any verdict.
 fn verdict_cell(result: &SuiteResult) -> String {
     let worst = result
         .runs
@@ -365,15 +382,22 @@ fn run_count(results: &[SuiteResult]) -> Option<String> {
         .iter()
         .map(|result| result.runs.len())
         .filter(|runs| *runs > 0);
-    match (run_counts.clone().min()?, run_counts.max()?) {
-        (_, 1) => None,
-        (min_runs, max_runs) if min_runs == max_runs => Some(counted(max_runs, "run")),
-        (min_runs, max_runs) => Some(format!("{min_runs} to {max_runs} runs")),
+    let min_runs = run_counts.clone().min()?;
+    let max_runs = run_counts.max()?;
+    if max_runs == 1 {
+        None
+    } else if min_runs == max_runs {
+        Some(counted(max_runs, "run"))
+    } else {
+        Some(format!("{min_runs} to {max_runs} runs"))
     }
 }
 
 fn legend(results: &[SuiteResult]) -> String {
-    let mut sentences = Vec::from_iter(run_count(results).map(|runs| format!("Worst of {runs}.")));
+    let mut sentences = Vec::new();
+    if let Some(runs) = run_count(results) {
+        sentences.push(format!("Worst of {runs}."));
+    }
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }
@@ -404,11 +428,11 @@ fn summary(results: &[SuiteResult]) -> String {
         .filter(|result| result.is_passing())
         .count();
     let mut line = format!("{met_count} of {} met", executed_suites.len());
-    if let Some(first) = executed_suites.first().filter(|first| {
-        executed_suites
+    if let Some(first) = executed_suites.first()
+        && executed_suites
             .iter()
             .all(|result| result.bench == first.bench)
-    }) {
+    {
         line += &format!(" {}", first.bench.phrase());
     }
     let count = |name: &str| {

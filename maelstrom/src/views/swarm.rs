@@ -170,56 +170,82 @@ impl SwarmReport<'_> {
     }
 
     fn details(&self) -> String {
+        let remarks = match self.failing_run() {
+            Some(run) => self.bug_remarks(run),
+            None => [self.doubt_remarks(), self.recovery_remarks()].concat(),
+        };
+        remarks.iter().map(|remark| format!("{remark}\n")).collect()
+    }
+
+    /// Explains the failure of `run`, and describes the run's configuration.
+    fn bug_remarks(&self, run: &RunResult) -> Vec<String> {
         let mut remarks = Vec::new();
-        if let Some(run) = self.failing_run() {
-            remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
-            remarks.extend(crash_details(run));
-            remarks.extend(detail_lines(run));
-            let warnings = [WarningKind::StackTrace, WarningKind::ReplayDiffers]
-                .into_iter()
-                .filter_map(|kind| run.warning(kind));
-            remarks.extend(warnings.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
-            let seed = Seed(run.seed.unwrap_or_default());
-            if let Ok(plan) = RunPlan::new(&self.strategies.test_for_seed(seed).1, seed) {
-                remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
+        if let Some(reason) = run.bug_reason() {
+            remarks.push(wrap_text(&reason, ""));
+        }
+        if let Some(details) = crash_details(run) {
+            remarks.push(details);
+        }
+        remarks.extend(detail_lines(run));
+        for kind in [WarningKind::StackTrace, WarningKind::ReplayDiffers] {
+            if let Some(warning) = run.warning(kind) {
+                remarks.push(wrap_text(&format!("warning: {warning}"), ""));
             }
-            if !self.is_simulated() {
-                remarks.push(
-                    "A run in real time does not replay exactly, so the replay may pass."
-                        .to_owned(),
-                );
-            }
-        } else if let Some(reason) = self.result.assessment().reason() {
+        }
+        let seed = Seed(run.seed.unwrap_or_default());
+        let (_, spec) = self.strategies.test_for_seed(seed);
+        if let Ok(plan) = RunPlan::new(&spec, seed) {
+            remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
+        }
+        if !self.is_simulated() {
+            let note = "A run in real time does not replay exactly, so the replay may pass.";
+            remarks.push(note.to_owned());
+        }
+        remarks
+    }
+
+    /// Explains why a search without a failing run is inconclusive, or else describes any problems
+    /// with the handlers.
+    fn doubt_remarks(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrap_text(reason, ""));
-            remarks.extend(self.result.runs.iter().find_map(build_error));
+            if let Some(error) = self.result.runs.iter().find_map(build_error) {
+                remarks.push(error);
+            }
         } else if let Some(caveat) = self.result.handler_caveat() {
-            let problems = warning_lines(self.result)
-                .into_iter()
-                .filter(|warning| is_handler_problem(warning.example));
             remarks.push(wrap_text(&caveat, ""));
             if let Some(index) = self.result.notable_run_index() {
-                let run = &self.result.runs[index];
-                remarks.extend(detail_lines(run));
+                remarks.extend(detail_lines(&self.result.runs[index]));
             }
-            remarks.extend(problems.map(|warning| wrap_text(&warning.text, "")));
-        }
-        if self.failing_run().is_none() {
-            if let Some(budget) = self.config.crashes {
-                remarks.push(crashes::summary(&self.result.runs, budget));
-            }
-            // Summarize how the clusters recovered from faults.
-            let recoveries = Recoveries(&self.result.runs);
-            let lines = recoveries.summary().into_iter().chain(recoveries.notes());
-            remarks.extend(lines.map(|line| wrap_text(&line, "")));
-            let workload = self.strategies.test_for_seed(Seed(1)).1.workload;
-            if workload.data_model().is_none() {
-                remarks.push(format!(
-                    "Recovery was not checked, because the workload {} has no data model.",
-                    workload.name()
-                ));
+            for warning in warning_lines(self.result) {
+                if is_handler_problem(warning.example) {
+                    remarks.push(wrap_text(&warning.text, ""));
+                }
             }
         }
-        remarks.iter().map(|remark| format!("{remark}\n")).collect()
+        remarks
+    }
+
+    /// Summarizes how the clusters recovered from crashes and other faults.
+    fn recovery_remarks(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if let Some(budget) = self.config.crashes {
+            remarks.push(crashes::summary(&self.result.runs, budget));
+        }
+        let recoveries = Recoveries(&self.result.runs);
+        if let Some(summary) = recoveries.summary() {
+            remarks.push(wrap_text(&summary, ""));
+        }
+        remarks.extend(recoveries.notes().map(|note| wrap_text(&note, "")));
+        let (_, spec) = self.strategies.test_for_seed(Seed(1));
+        if spec.workload.data_model().is_none() {
+            remarks.push(format!(
+                "Recovery was not checked, because the workload {} has no data model.",
+                spec.workload.name()
+            ));
+        }
+        remarks
     }
 
     fn coverage(&self) -> BTreeMap<Strategy, Coverage> {
@@ -290,63 +316,73 @@ impl SwarmReport<'_> {
     }
 
     fn next_steps(&self) -> String {
-        let command = |flags: &str, seed, seeds| {
-            let config = TestConfig {
-                swarm: false,
-                seed,
-                seeds,
-                ..self.config.clone()
-            };
-            let eddy = own_program_name();
-            let name = shell_quote(self.name);
-            // `--crashes` implies the swarm.
-            let swarm = if config.crashes.is_some() {
-                ""
-            } else {
-                " --swarm"
-            };
-            format!("{eddy} test {name}{swarm}{flags} {}", config.to_shell())
-        };
-        let mut steps = Vec::new();
-        let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
+        let mut rows = Vec::new();
+        let mut add_row = |label: &str, text: String| rows.push(vec![label.to_owned(), text]);
         if let Some(index) = self.result.notable_run_index() {
             let run = &self.result.runs[index];
-            steps.extend(self.replay_command(run).map(|replay| ("replay:", replay)));
-            steps.extend(
-                run.report_path()
-                    .map(|path| ("report:", path.display().to_string())),
-            );
-        }
-        if let Some(run) = self.failing_run() {
-            if self.is_simulated()
-                && !self.reporting.shrink
-                && run.is_swarm_run
-                && self.config.shrunk.is_none()
-                && (run.has_anomaly() || run.has_shrinkable_finding())
-            {
-                let shrink_command = command(" --shrink", run.seed, None);
-                steps.push((
-                    "next:",
-                    format!("{shrink_command}  # the smallest run that fails"),
-                ));
+            if let Some(command) = self.replay_command(run) {
+                add_row("replay:", command);
             }
-        } else if let Some(last) = last_seed
-            && !self.result.is_incomplete()
-        {
-            let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
-            let from = last.saturating_add(1);
-            let to = last.saturating_add(extra_seeds);
-            let flags = if self.is_simulated() {
-                ""
-            } else {
-                " --bench eddy"
-            };
-            let search_command = command(flags, None, Some(Seeds::Range(from..=to)));
-            steps.push(("next:", format!("{search_command}  # a longer search")));
+            if let Some(report) = run.report_path() {
+                add_row("report:", report.display().to_string());
+            }
         }
-        let rows = steps
-            .into_iter()
-            .map(|(name, value)| vec![name.to_owned(), value]);
-        align_columns(&Vec::from_iter(rows))
+        let next_step = match self.failing_run() {
+            Some(run) => self.shrink_step(run),
+            None => self.longer_search_step(),
+        };
+        if let Some(step) = next_step {
+            add_row("next:", step);
+        }
+        align_columns(&rows)
+    }
+
+    /// Returns the command that shrinks a failing run, if that is possible and would help.
+    fn shrink_step(&self, run: &RunResult) -> Option<String> {
+        let is_shrunk = self.reporting.shrink || self.config.shrunk.is_some();
+        let can_shrink = self.is_simulated() && run.is_swarm_run && !is_shrunk;
+        let is_worth_shrinking = run.has_anomaly() || run.has_shrinkable_finding();
+        if !can_shrink || !is_worth_shrinking {
+            return None;
+        }
+        let command = self.swarm_command(" --shrink", run.seed, None);
+        Some(format!("{command}  # the smallest run that fails"))
+    }
+
+    /// Returns the command that continues a finished search with the following seeds.
+    fn longer_search_step(&self) -> Option<String> {
+        if self.result.is_incomplete() {
+            return None;
+        }
+        let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max()?;
+        let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
+        let from = last_seed.saturating_add(1);
+        let to = last_seed.saturating_add(extra_seeds);
+        let flags = if self.is_simulated() {
+            ""
+        } else {
+            " --bench eddy"
+        };
+        let command = self.swarm_command(flags, None, Some(Seeds::Range(from..=to)));
+        Some(format!("{command}  # a longer search"))
+    }
+
+    /// Returns the user's command with other seeds and extra `flags`, which start with a space.
+    fn swarm_command(&self, flags: &str, seed: Option<u64>, seeds: Option<Seeds>) -> String {
+        let config = TestConfig {
+            swarm: false,
+            seed,
+            seeds,
+            ..self.config.clone()
+        };
+        let eddy = own_program_name();
+        let name = shell_quote(self.name);
+        // `--crashes` implies the swarm.
+        let swarm = if config.crashes.is_some() {
+            ""
+        } else {
+            " --swarm"
+        };
+        format!("{eddy} test {name}{swarm}{flags} {}", config.to_shell())
     }
 }

@@ -58,11 +58,12 @@ impl Report<'_> {
     pub fn to_text(&self) -> String {
         let traffic = self.traffic;
         let mut parts = vec![self.heading()];
-        parts.extend(
-            self.gap
-                .as_ref()
-                .map(|gap| wrap_text(&format!("These counts are too low, because {gap}."), "")),
-        );
+        if let Some(gap) = &self.gap {
+            parts.push(wrap_text(
+                &format!("These counts are too low, because {gap}."),
+                "",
+            ));
+        }
         if traffic.messages == 0 && self.gap.is_none() {
             parts.push("The run has no messages that count in msgs/op.".to_owned());
         } else {
@@ -116,28 +117,37 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // Each piece of advice points to a section of a lesson about reducing messages or hops. If the only problem is
-        // that nodes wait too long before forwarding, no such section would help, so give no advice.
-        let failed_count = self.challenges_failed_due_to_waiting().len();
-        if self.problem.is_some()
-            || self.gap.is_some()
-            // After drops, the only advice is to retry. These nodes did, after the history.
-            || self.has_late_values && self.traffic.dropped > 0
-            || (failed_count > 0 && failed_count == self.suites().count())
-        {
+        if !self.can_advise() {
             return None;
+        }
+        let strictest_limit = self.suites().filter_map(latency_limit_ms).reduce(f64::min);
+        let advice = advise(self.traffic, &self.record.workload, strictest_limit)?;
+        // Overload looks like needless waits and retries, even in our hardened solution. Only a
+        // step that saves messages is then sure to be an improvement, unless the run is invalid.
+        let is_reliable =
+            self.overload.is_none() || self.is_invalid || self.saves_messages(advice.step);
+        is_reliable.then_some(advice)
+    }
+
+    /// Returns whether a step of a lesson could help this run.
+    fn can_advise(&self) -> bool {
+        if self.problem.is_some() || self.gap.is_some() {
+            return false;
+        }
+        // After drops, the only advice is to retry. Late values show that the nodes already do.
+        if self.has_late_values && self.traffic.dropped > 0 {
+            return false;
+        }
+        // Each step reduces messages or hops. None helps if the only problem is that nodes wait too
+        // long before forwarding.
+        let failed_count = self.challenges_failed_due_to_waiting().len();
+        if failed_count > 0 && failed_count == self.suites().count() {
+            return false;
         }
         // The steps are those of the lessons on Fly.io's challenges. Other workloads have other lessons.
         Suite::official()
             .iter()
-            .find(|suite| suite.challenge.is_some() && suite.bin == self.record.workload)?;
-        let strictest_limit = self.suites().filter_map(latency_limit_ms).reduce(f64::min);
-        advise(self.traffic, &self.record.workload, strictest_limit)
-            // Overload looks like needless waits and retries, even in our hardened solution. Only a step that saves
-            // messages is then sure to be an improvement, unless the run is invalid.
-            .filter(|advice| {
-                self.overload.is_none() || self.is_invalid || self.saves_messages(advice.step)
-            })
+            .any(|suite| suite.challenge.is_some() && suite.bin == self.record.workload)
     }
 
     /// Returns whether our program for a lesson's step is known to send fewer messages than this run did.
@@ -160,39 +170,8 @@ impl Report<'_> {
         if let Some(problem) = &self.problem {
             return wrap_text(problem, "");
         }
-        let note = if self.has_late_values {
-            LATE_NOTE
-        } else {
-            INVALID_NOTE
-        };
-        let invalid_note = self.is_invalid.then(|| wrap_text(note, ""));
-        let failed_challenges = self.challenges_failed_due_to_waiting().join(" and ");
-        let waiting_note = match self.overload {
-            Some(load) => Some(wrap_text(
-                &format!(
-                    "The machine was overloaded ({load}), which adds to these times. Measure on an idle machine or in \
-                     simulation before you tune for latency."
-                ),
-                "",
-            )),
-            None if failed_challenges.is_empty() => None,
-            None => Some(format!(
-                "To meet the latency limit of {failed_challenges}, send batches more often."
-            )),
-        };
-        let advice = self.advice().map(|advice| {
-            // The advice has the name that scripts read.
-            let step = match advice.step {
-                "rounds" => HARDENED_STRATEGY,
-                step => step,
-            };
-            format!(
-                "{}\nNext step: \"{step}\" in challenges/{}/README.md",
-                wrap_text(&format!("{} {}", advice.finding, advice.remedy), ""),
-                self.record.workload
-            )
-        });
-        let parts: Vec<String> = [invalid_note, waiting_note, advice]
+        let advice = self.advice().map(|advice| self.format_advice(&advice));
+        let parts: Vec<String> = [self.invalid_note(), self.waiting_note(), advice]
             .into_iter()
             .flatten()
             .collect();
@@ -207,6 +186,46 @@ impl Report<'_> {
             let comparison = self.one_file_comparison().unwrap_or_default();
             wrap_text(&format!("{NO_ADVICE_NOTE}{comparison}"), "")
         }
+    }
+
+    fn invalid_note(&self) -> Option<String> {
+        let note = if self.has_late_values {
+            LATE_NOTE
+        } else {
+            INVALID_NOTE
+        };
+        self.is_invalid.then(|| wrap_text(note, ""))
+    }
+
+    /// Explains long waits at the nodes, which come from an overloaded machine or from batching.
+    fn waiting_note(&self) -> Option<String> {
+        if let Some(load) = self.overload {
+            let note = format!(
+                "The machine was overloaded ({load}), which adds to these times. Measure on an \
+                 idle machine or in simulation before you tune for latency."
+            );
+            return Some(wrap_text(&note, ""));
+        }
+        let failed_challenges = self.challenges_failed_due_to_waiting().join(" and ");
+        if failed_challenges.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "To meet the latency limit of {failed_challenges}, send batches more often."
+        ))
+    }
+
+    fn format_advice(&self, advice: &Advice) -> String {
+        // Scripts know the hardened solution by its alias, so `advice.step` has that name.
+        let step = match advice.step {
+            "rounds" => HARDENED_STRATEGY,
+            step => step,
+        };
+        format!(
+            "{}\nNext step: \"{step}\" in challenges/{}/README.md",
+            wrap_text(&format!("{} {}", advice.finding, advice.remedy), ""),
+            self.record.workload
+        )
     }
 
     /// Returns a sentence with the cost of our one-file solution, if the run is of a built-in test.
@@ -301,16 +320,16 @@ fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
     if traffic.dropped > 0 {
         rows.push(("dropped by the network", share(traffic.dropped)));
     }
-    rows.extend(traffic.busiest.as_ref().map(|busiest| {
+    if let Some(busiest) = &traffic.busiest {
         let factor = busiest.messages as f64 / busiest.mean;
         let node = &busiest.node;
-        let share = share(busiest.messages);
-        (
-            "busiest node",
-            format!("{node} sends or receives {share}, {factor:.1} times the average"),
-        )
-    }));
-    rows.extend(traffic.values.iter().flat_map(value_rows));
+        let node_share = share(busiest.messages);
+        let text = format!("{node} sends or receives {node_share}, {factor:.1} times the average");
+        rows.push(("busiest node", text));
+    }
+    if let Some(stats) = &traffic.values {
+        rows.extend(value_rows(stats));
+    }
     rows.into_iter()
         .map(|(name, value)| vec![name.to_owned(), value])
         .collect()
@@ -383,23 +402,23 @@ fn format_slowest_path(stats: &ValueStats) -> Option<String> {
 
 /// Returns notes about anything that could not be measured.
 fn caveats(traffic: &Traffic) -> Vec<String> {
-    let truncation_note = (traffic.truncated > 0).then(|| {
+    let mut notes = Vec::new();
+    if traffic.truncated > 0 {
         let count = counted(traffic.truncated, "message");
-        format!("Only the beginning of {count} was read, so the bytes are a lower bound.")
-    });
-    let untraceable_note = traffic.untraceable.map(|reason| {
-        let reason = match reason {
+        notes.push(format!(
+            "Only the beginning of {count} was read, so the bytes are a lower bound."
+        ));
+    }
+    if let Some(untraceable) = traffic.untraceable {
+        let reason = match untraceable {
             Untraceable::LongMessages => "some messages are too long",
             Untraceable::NotInMessages => {
                 "no field of the messages holds the values that reads show as plain integers"
             }
         };
-        format!("Values were not followed, because {reason}.")
-    });
-    truncation_note
-        .into_iter()
-        .chain(untraceable_note)
-        .collect()
+        notes.push(format!("Values were not followed, because {reason}."));
+    }
+    notes
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Selects the warnings that are printed below the result of several runs.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use eddy_harness::warning::{Warning, WarningKind};
@@ -19,8 +20,11 @@ pub(super) struct WarningLine<'a> {
 /// each line names its run. The warning that a fault dropped nothing is omitted if another run tested the faults.
 pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
     let runs = &result.runs;
-    let notable_index = result.notable_run_index();
-    let other_runs = if result.is_correct() { runs.len() } else { 0 };
+    let mut run_indices = Vec::from_iter(result.notable_run_index());
+    if result.is_correct() {
+        run_indices.extend(0..runs.len());
+    }
+    let names_runs = result.is_correct() && runs.len() > 1;
     let mut omitted_kinds = BTreeSet::new();
     if runs
         .iter()
@@ -29,36 +33,47 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
         omitted_kinds.insert(WarningKind::UntestedFault);
     }
     let mut lines = Vec::new();
-    for index in notable_index.into_iter().chain(0..other_runs) {
+    for index in run_indices {
         let run = &runs[index];
-        let origin = match run.seed {
-            _ if other_runs <= 1 => String::new(),
-            Some(seed) => format!("seed {seed}: "),
-            None => format!("run {}: ", index + 1),
+        let origin = if names_runs {
+            run_prefix(run, index)
+        } else {
+            String::new()
         };
         // The reply to a relayed request is meant to come from another node.
-        omitted_kinds.extend(
-            run.warning(WarningKind::RelayedMessage)
-                .map(|_| WarningKind::ForeignReply),
-        );
+        if run.warning(WarningKind::RelayedMessage).is_some() {
+            omitted_kinds.insert(WarningKind::ForeignReply);
+        }
         for example in &run.warnings {
-            if omitted_kinds.insert(example.kind) && !run.reason_covers(example) {
+            let is_new_kind = omitted_kinds.insert(example.kind);
+            if is_new_kind && !run.reason_covers(example) {
                 let text = format!("warning: {origin}{}", describe(example, run));
                 lines.push(WarningLine { example, text });
             }
         }
     }
-    lines.sort_by_key(|line| {
-        (
-            // It casts doubt on the replay command, so it must not be cut off.
-            line.example.kind != WarningKind::ReplayDiffers,
-            line.example.kind.weight(),
-            !line.example.kind.is_violation(),
-            !is_handler_problem(line.example),
-            line.example.kind != WarningKind::RelayedMessage,
-        )
-    });
+    lines.sort_by_key(|line| display_order(line.example));
     lines
+}
+
+fn run_prefix(run: &RunResult, index: usize) -> String {
+    match run.seed {
+        Some(seed) => format!("seed {seed}: "),
+        None => format!("run {}: ", index + 1),
+    }
+}
+
+/// Returns a key that sorts the most serious warnings first.
+fn display_order(warning: &Warning) -> impl Ord + use<> {
+    let kind = warning.kind;
+    (
+        // This warning casts doubt on the replay command, so it must not be cut off.
+        Reverse(kind == WarningKind::ReplayDiffers),
+        kind.weight(),
+        Reverse(kind.is_violation()),
+        Reverse(is_handler_problem(warning)),
+        Reverse(kind == WarningKind::RelayedMessage),
+    )
 }
 
 /// Describes the warnings of one kind on all nodes of a run.

@@ -80,8 +80,10 @@ enum SuiteStatus {
 
 impl SuiteStatus {
     fn of(result: &SuiteResult) -> SuiteStatus {
+        if result.skip_reason.is_some() {
+            return SuiteStatus::Skipped;
+        }
         match result.assessment() {
-            _ if result.skip_reason.is_some() => SuiteStatus::Skipped,
             Assessment::NotSolved(_) => SuiteStatus::NotSolved,
             Assessment::Inconclusive(_) => SuiteStatus::Inconclusive,
             Assessment::Solved if result.is_passing() => SuiteStatus::Solved,
@@ -215,7 +217,9 @@ fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
         })
         .collect();
     sentences.dedup();
-    sentences.extend(run_count(results).map(|runs| format!("Each number is the worst of {runs}.")));
+    if let Some(runs) = run_count(results) {
+        sentences.push(format!("Each number is the worst of {runs}."));
+    }
     if parts().any(|row| row.has_faults() && row.job.bench != Bench::Simulated) {
         sentences.push("Faults differ between runs, so don't compare their costs.".to_owned());
     }
@@ -280,7 +284,7 @@ fn success(rows: &[Row<'_>]) -> String {
     suites.dedup_by_key(|row| &row.job.suite.name);
     let (parts, harder): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
         suites.into_iter().partition(|row| row.one_file.is_some());
-    let parts = match &parts[..] {
+    let solved_parts = match &parts[..] {
         [] => {
             let names = harder.iter().map(|row| row.job.suite.name.clone());
             return format!("The hardened solution solved {}.", list(names));
@@ -289,9 +293,9 @@ fn success(rows: &[Row<'_>]) -> String {
         _ => format!("all {} parts", parts.len()),
     };
     match harder.len() {
-        0 => format!("Both solutions solved {parts}."),
+        0 => format!("Both solutions solved {solved_parts}."),
         count => format!(
-            "Both solutions solved {parts}, and the hardened one also solved {}.",
+            "Both solutions solved {solved_parts}, and the hardened one also solved {}.",
             counted(count, "harder test")
         ),
     }
