@@ -47,23 +47,28 @@ fn draw_line_chart(
     end: Duration,
     faults: &[FaultInterval],
 ) -> Option<String> {
-    let all_points = series.iter().flat_map(|series| &series.points);
-    let max_value = all_points
-        .clone()
-        .map(|(_, value)| *value)
-        .fold(0.0, f64::max);
-    // Return `None` if there are no points.
-    all_points.clone().next()?;
-    let min_value = all_points.map(|(_, value)| *value).fold(0.0, f64::min);
+    if series.iter().all(|line| line.points.is_empty()) {
+        return None;
+    }
+    let values = || {
+        series
+            .iter()
+            .flat_map(|line| &line.points)
+            .map(|(_, value)| *value)
+    };
+    let min_value = values().fold(0.0, f64::min);
+    let max_value = values().fold(0.0, f64::max);
     let scale = Scale::linear_around(min_value, max_value);
     let mut plot = Plot::over_time(title, unit, end, scale, faults);
     let non_empty_lines = series.iter().filter(|line| !line.points.is_empty());
     for (index, line) in non_empty_lines.enumerate() {
         let to_seconds = |(at, value): &(Duration, f64)| (at.as_secs_f64(), *value);
         let mut points: Vec<(f64, f64)> = line.points.iter().map(to_seconds).collect();
-        if let (true, Some(last)) = (line.stepped, points.last().copied()) {
+        if line.stepped
+            && let Some(&(last_time, last_value)) = points.last()
+        {
             // In a step chart, the last value holds until the end of the run.
-            points.push((end.as_secs_f64().max(last.0), last.1));
+            points.push((end.as_secs_f64().max(last_time), last_value));
         }
         let plot_series = Series {
             name: line.name.clone(),

@@ -115,22 +115,23 @@ impl ComparedRun {
     /// such a run has no assessment.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
-        let challenge_assessments = self
+        let assessments: Vec<String> = self
             .stored
             .tags
             .iter()
             .filter(|tag| !tag.has_custom_options)
-            .map(|tag| &tag.suite)
-            .map(|challenge| {
-                let assessment = Assessment::from_runs(challenge, std::slice::from_ref(result));
-                format!(
-                    "{} {} in this run",
-                    challenge.short_name(),
-                    assessment.name()
-                )
+            .map(|SuiteTag { suite, .. }| {
+                let assessment = Assessment::from_runs(suite, std::slice::from_ref(result));
+                format!("{} {} in this run", suite.short_name(), assessment.name())
             })
-            .reduce(|joined, next| format!("{joined}, {next}"));
-        challenge_assessments.or(result.bug_warning().map(|_| "not solved".to_owned()))
+            .collect();
+        if !assessments.is_empty() {
+            Some(assessments.join(", "))
+        } else if result.bug_warning().is_some() {
+            Some("not solved".to_owned())
+        } else {
+            None
+        }
     }
 
     /// Describes what went wrong in the run. Normally, returns the checker's explanation of why the verdict is not
@@ -211,55 +212,10 @@ impl Comparison {
         if run_count == 0 {
             return NO_DETAILS_NOTE.to_owned();
         }
-        let mut overview_lines = Vec::new();
-        for index in 0..run_count {
-            let rows_with_values = overview
-                .rows
-                .iter()
-                .filter(|row| !["", "–"].contains(&&*row.values[index]));
-            overview_lines.extend(rows_with_values.enumerate().map(|(line, row)| {
-                let label = if line == 0 {
-                    column_label(index)
-                } else {
-                    String::new()
-                };
-                vec![
-                    label,
-                    row.name.clone(),
-                    fit_cells(&row.values, MAX_VALUE_CHARS).remove(index),
-                ]
-            }));
-        }
-        let mut table_lines = vec![
-            [String::new()]
-                .into_iter()
-                .chain((0..run_count).map(column_label))
-                .collect(),
-        ];
-        for (index, section) in other_sections.iter().enumerate() {
-            if index > 0 {
-                table_lines.push(Vec::new());
-            }
-            table_lines.push(vec![section.heading().to_owned()]);
-            if section.rows.is_empty() {
-                table_lines.push(vec!["  none".to_owned()]);
-            }
-            for row in &section.rows {
-                let max_chars = (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS);
-                let cells = fit_cells(&Vec::from_iter(row.cells()), max_chars);
-                table_lines.push(
-                    [format!("  {}", row.name)]
-                        .into_iter()
-                        .chain(cells)
-                        .collect(),
-                );
-            }
-            table_lines.extend(section.note.map(|note| vec![wrap_text(note, "  ")]));
-        }
         format!(
             "{}\n{}",
-            align_columns(&overview_lines),
-            align_columns(&table_lines)
+            align_columns(&overview_lines(overview, run_count)),
+            align_columns(&table_lines(other_sections, run_count))
         )
     }
 
@@ -341,6 +297,62 @@ impl ComparedRow {
     }
 }
 
+/// Returns a paragraph of properties for each run. Its first line has the run's label.
+fn overview_lines(overview: &Section, run_count: usize) -> Vec<Vec<String>> {
+    let mut lines = Vec::new();
+    for index in 0..run_count {
+        let known_rows = overview
+            .rows
+            .iter()
+            .filter(|row| is_known(&row.values[index]));
+        for (line, row) in known_rows.enumerate() {
+            let label = if line == 0 {
+                column_label(index)
+            } else {
+                String::new()
+            };
+            let value = fit_cells(&row.values, MAX_VALUE_CHARS).remove(index);
+            lines.push(vec![label, row.name.clone(), value]);
+        }
+    }
+    lines
+}
+
+/// Returns the lines of a table that has a column for each run.
+fn table_lines(sections: &[Section], run_count: usize) -> Vec<Vec<String>> {
+    let max_chars = (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS);
+    let mut lines = vec![table_header(run_count)];
+    for (index, section) in sections.iter().enumerate() {
+        if index > 0 {
+            lines.push(Vec::new());
+        }
+        lines.push(vec![section.heading().to_owned()]);
+        if section.rows.is_empty() {
+            lines.push(vec!["  none".to_owned()]);
+        }
+        for row in &section.rows {
+            let mut cells = vec![format!("  {}", row.name)];
+            cells.extend(fit_cells(&Vec::from_iter(row.cells()), max_chars));
+            lines.push(cells);
+        }
+        if let Some(note) = section.note {
+            lines.push(vec![wrap_text(note, "  ")]);
+        }
+    }
+    lines
+}
+
+fn table_header(run_count: usize) -> Vec<String> {
+    let mut header = vec![String::new()];
+    header.extend((0..run_count).map(column_label));
+    header
+}
+
+/// Returns whether a cell has a value, and is neither empty nor a dash.
+fn is_known(value: &str) -> bool {
+    !matches!(value, "" | "–")
+}
+
 /// Returns a run's column label: A to Z for the first 26 runs, and a number after that.
 fn column_label(index: usize) -> String {
     let letter = ('A'..='Z').nth(index);
@@ -373,10 +385,7 @@ fn render_run_card(overview: &Section, i: usize, url: &str) -> Markup {
 /// Renders a section as a table.
 fn render_section(section: &Section) -> Markup {
     let count = section.rows.first().map_or(0, |row| row.values.len());
-    let header = [String::new()]
-        .into_iter()
-        .chain((0..count).map(column_label));
-    let mut table = Table::new(header).with_numeric_columns(1..count + 1);
+    let mut table = Table::new(table_header(count)).with_numeric_columns(1..count + 1);
     for row in &section.rows {
         let values = fit_cells(&row.values, MAX_VALUE_CHARS);
         let cells = values.iter().zip(&row.changes).map(|(value, change)| {
@@ -419,11 +428,11 @@ fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         ("assessment", ComparedRun::assessment),
         ("why", ComparedRun::explanation),
     ];
-    let is_known = |value: &String| !["", "–"].contains(&value.as_str());
-    let rows = properties
+    properties
+        .into_iter()
         .map(|(name, getter)| build_row(name, runs, getter))
-        .into_iter();
-    rows.filter(|row| row.values.iter().any(is_known)).collect()
+        .filter(|row| row.values.iter().any(|value| is_known(value)))
+        .collect()
 }
 
 fn option_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
@@ -470,10 +479,11 @@ fn latency_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     let functions: BTreeSet<&str> = operations.map(|operation| &*operation.f).collect();
     // Each group is `Some(function)` for one kind of operation, or `None` for all operations together. Omit the `None`
     // group if there is only one kind of operation.
-    let overall_group = (functions.len() != 1).then_some(None);
-    let groups = overall_group
-        .into_iter()
-        .chain(functions.into_iter().map(Some));
+    let mut groups = Vec::new();
+    if functions.len() != 1 {
+        groups.push(None);
+    }
+    groups.extend(functions.into_iter().map(Some));
     let mut rows = Vec::new();
     for f in groups {
         let latencies: Vec<_> = runs.iter().map(|run| run.history.ok_latencies(f)).collect();
@@ -512,9 +522,10 @@ fn format_change(from: f64, to: f64) -> String {
         return String::new();
     }
     let ratio = to / from;
-    match ratio {
-        2.0.. => format!("× {}", format_number(ratio)),
-        _ => format!("{:+.1} %", 100.0 * (ratio - 1.0)),
+    if ratio >= 2.0 {
+        format!("× {}", format_number(ratio))
+    } else {
+        format!("{:+.1} %", 100.0 * (ratio - 1.0))
     }
 }
 

@@ -57,10 +57,10 @@ type OperationsByKey<'a> = BTreeMap<Option<&'a Value>, Vec<&'a Operation>>;
 fn group_by_key(history: &History) -> OperationsByKey<'_> {
     let mut groups = OperationsByKey::new();
     for op in history.iter() {
-        match op.value.as_seq() {
-            _ if !op.is_client() => groups.entry(None).or_default().push(op),
-            Some([key, _]) => groups.entry(Some(key)).or_default().push(op),
-            _ => {}
+        if !op.is_client() {
+            groups.entry(None).or_default().push(op);
+        } else if let Some([key, _]) = op.value.as_seq() {
+            groups.entry(Some(key)).or_default().push(op);
         }
     }
     groups

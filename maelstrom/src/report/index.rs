@@ -74,27 +74,8 @@ pub(super) fn render_page(
     files: &[String],
 ) -> String {
     let summary = inputs.summary;
-    let complete_results = if summary.failure.is_none() {
-        results
-    } else {
-        None
-    };
-    let verdict = complete_results.map(Results::verdict);
     let has_stall = results.and_then(Results::stall_diagnosis).is_some();
-    let ending = match complete_results {
-        Some(results) => Ending::of(results, summary.warnings),
-        None => Ending::of_aborted_run(
-            summary.warnings,
-            summary.failure.and_then(|error| error.downcast_ref()),
-        ),
-    };
-    let verdict_label = match (verdict, ending.conclusion()) {
-        (None, _) => "aborted",
-        (Some(Verdict::Valid), Conclusion::Failed) => page::VALID_WITH_BUG,
-        (Some(Verdict::Valid), Conclusion::Inconclusive) => page::VALID_BUT_INCONCLUSIVE,
-        (Some(Verdict::Unknown), _) if ending == Ending::Stuck => "stuck",
-        (Some(verdict), _) => verdict.name(),
-    };
+    let verdict_label = verdict_label(summary, results);
     let main_explanation = results.and_then(Results::diagnosis);
     let answer = Answer::new(directory, summary, results);
     let content = html! {
@@ -144,6 +125,21 @@ pub(super) fn render_page(
     let title = format!("{subject} · {verdict_label} · {}", summary.description);
     let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, &[STYLE, answer::STYLE].concat(), &nav, &content)
+}
+
+/// Returns the verdict for the page's badge, qualified by what the recovery check and the warnings
+/// have shown.
+fn verdict_label(summary: &RunSummary<'_>, results: Option<&Results>) -> &'static str {
+    let (Some(results), None) = (results, summary.failure) else {
+        return "aborted";
+    };
+    let ending = Ending::of(results, summary.warnings);
+    match (results.verdict(), ending.conclusion()) {
+        (Verdict::Valid, Conclusion::Failed) => page::VALID_WITH_BUG,
+        (Verdict::Valid, Conclusion::Inconclusive) => page::VALID_BUT_INCONCLUSIVE,
+        (Verdict::Unknown, _) if ending == Ending::Stuck => "stuck",
+        (verdict, _) => verdict.name(),
+    }
 }
 
 /// Returns what precedes every other explanation: a crash, or else a breach of the protocol.
@@ -285,14 +281,6 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
     let counts = stats.by_f.iter().map(|(f, counts)| (f.as_str(), counts));
     let edn = results.to_edn();
     let lookup = |path| value_at(&edn, path);
-    // These latencies cover only the values that reached every node, so they mislead if others were lost.
-    let has_lost_values = lookup("workload lost-count").and_then(Value::as_number) > Some(0.0);
-    let mut stable_latencies = match lookup("workload stable-latencies").and_then(Value::as_map) {
-        Some(quantiles) if !has_lost_values => Vec::from_iter(quantiles),
-        _ => Vec::new(),
-    };
-    let to_number = |value: &Value| value.as_number().unwrap_or(f64::NAN);
-    stable_latencies.sort_by(|(a, _), (b, _)| to_number(a).total_cmp(&to_number(b)));
     let metric_paths = [
         ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),
@@ -330,11 +318,30 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
             @for (name, path) in metric_paths {
                 @if let Some(value) = lookup(path) { tr { td { (name) } td.n { (format_value(value)) } } }
             }
-            @for (quantile, latency) in stable_latencies {
-                tr { td { "stable latency, " (quantile_name(to_number(quantile))) } td.n { (latency) " ms" } }
+            @for (quantile, latency) in stable_latencies(&edn) {
+                tr { td { "stable latency, " (quantile_name(quantile)) } td.n { (latency) " ms" } }
             }
         }
     }
+}
+
+/// Returns each quantile with its stable latency, in ascending order. These latencies cover only
+/// the values that reached every node, so none are returned if other values were lost.
+fn stable_latencies(results: &Value) -> Vec<(f64, &Value)> {
+    let lost_count = value_at(results, "workload lost-count").and_then(Value::as_number);
+    if lost_count.is_some_and(|count| count > 0.0) {
+        return Vec::new();
+    }
+    let Some(by_quantile) = value_at(results, "workload stable-latencies").and_then(Value::as_map)
+    else {
+        return Vec::new();
+    };
+    let mut latencies: Vec<(f64, &Value)> = by_quantile
+        .iter()
+        .map(|(quantile, latency)| (quantile.as_number().unwrap_or(f64::NAN), latency))
+        .collect();
+    latencies.sort_by(|(a, _), (b, _)| a.total_cmp(b));
+    latencies
 }
 
 fn quantile_name(quantile: f64) -> String {

@@ -84,8 +84,8 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
     }
     for (message, rows) in messages.iter().zip(&layout.message_rows) {
         let ends = [
-            layout.lane_position(message.src, rows[0]),
-            layout.lane_position(message.dest, rows[1]),
+            layout.lane_position(message.src, rows.send),
+            layout.lane_position(message.dest, rows.receive),
         ];
         draw_message(&mut svg, &lanes, table, message, ends);
     }
@@ -96,10 +96,21 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
 struct Layout {
     /// The endpoints from left to right: clients, nodes, services.
     endpoints: Vec<usize>,
-    /// For each message, `[send row, receive row]`. If the message was not received, the receive row equals the send
-    /// row.
-    message_rows: Vec<[usize; 2]>,
+    message_rows: Vec<MessageRows>,
     row_count: usize,
+}
+
+/// The rows of a message's two events. They are equal if the message was not received.
+#[derive(Clone, Copy, Default)]
+struct MessageRows {
+    send: usize,
+    receive: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum EventKind {
+    Send,
+    Receive,
 }
 
 impl Layout {
@@ -110,23 +121,26 @@ impl Layout {
             .collect();
         let mut endpoints = table.order();
         endpoints.retain(|endpoint| used_endpoints.contains(endpoint));
+        // Move the clients to the left.
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
-        // Sort the events by time, and then by event number. A message's send has the number `2 * position`, and its
-        // receive has `2 * position + 1`. A request precedes its reply in `messages`, so at equal times the request is
-        // received before the reply is sent.
+        // Sort the events by time, and then by message. A request precedes its reply in `messages`,
+        // so at equal times the request is received before the reply is sent.
         let mut events = BTreeSet::new();
         for (position, message) in messages.iter().enumerate() {
-            events.insert((message.sent_us, 2 * position));
-            events.extend(
-                message
-                    .received_us
-                    .map(|at| (at.max(message.sent_us), 2 * position + 1)),
-            );
+            events.insert((message.sent_us, position, EventKind::Send));
+            if let Some(received_us) = message.received_us {
+                let at_us = received_us.max(message.sent_us);
+                events.insert((at_us, position, EventKind::Receive));
+            }
         }
-        let mut message_rows = vec![[0; 2]; messages.len()];
-        for (row, (_, event)) in events.iter().enumerate() {
-            // A send event sets both the send row and the receive row. A receive event then overwrites the receive row.
-            message_rows[event / 2][event % 2..].fill(row);
+        let mut message_rows = vec![MessageRows::default(); messages.len()];
+        for (row, &(_, position, kind)) in events.iter().enumerate() {
+            let rows = &mut message_rows[position];
+            if kind == EventKind::Send {
+                rows.send = row;
+            }
+            // If the message was received, that event comes later and overwrites this row.
+            rows.receive = row;
         }
         Layout {
             endpoints,
@@ -177,7 +191,7 @@ fn draw_message(
     message: &MessageRow,
     ends: [OnLane; 2],
 ) {
-    let [from, to] = ends.map(|end| lanes.locate(end));
+    let [(from_x, from_y), (to_x, _)] = ends.map(|end| lanes.locate(end));
     let kind = &table.kinds[message.kind];
     let is_received = message.fate == Some(Fate::Received);
     let class = if !is_received {
@@ -197,12 +211,12 @@ fn draw_message(
     if !is_received {
         tooltip += &format!(" ({})", table.fate(message));
     }
-    let fields = table.data(message).into_iter();
-    let label = fields.fold(kind.clone(), |label, (name, value)| {
-        format!("{label} {name}={value}")
-    });
+    let mut label = kind.clone();
+    for (name, value) in table.data(message) {
+        label += &format!(" {name}={value}");
+    }
     let seconds = message.sent_us as f64 / 1e6;
-    svg.text("time", (12.0, from.1 + 4.0), &format!("{seconds:.4} s"));
+    svg.text("time", (12.0, from_y + 4.0), &format!("{seconds:.4} s"));
     svg.element("g")
         .with("class", class)
         .close_with_children(|svg| {
@@ -215,14 +229,14 @@ fn draw_message(
                 let lost_at = lanes.lost_message(svg, "arrow", ends, 1.0);
                 cross(svg, lost_at);
             }
-            let (side, offset) = if to.0 < from.0 {
+            let (side, offset) = if to_x < from_x {
                 ("left", -6.0)
             } else {
                 ("right", 6.0)
             };
             svg.text(
                 side,
-                (from.0 + offset, from.1 - 3.0),
+                (from_x + offset, from_y - 3.0),
                 &shortened(&label, LABEL_CHARS_MAX),
             );
         });

@@ -128,13 +128,15 @@ impl Plot {
         let mut operations = Vec::new();
         for (index, &point) in series.points.iter().enumerate() {
             let (x, y) = self.to_pixels(point);
-            if !std::mem::replace(
-                &mut is_cell_occupied[(x / GRID_CELL_SIZE) as usize][(y / GRID_CELL_SIZE) as usize],
-                true,
-            ) {
-                append_command(&mut path, 'M', (x, y));
-                path.push_str(shape);
-                operations.extend(series.operations.get(index).map(usize::to_string));
+            let (column, row) = ((x / GRID_CELL_SIZE) as usize, (y / GRID_CELL_SIZE) as usize);
+            if is_cell_occupied[column][row] {
+                continue;
+            }
+            is_cell_occupied[column][row] = true;
+            append_command(&mut path, 'M', (x, y));
+            path.push_str(shape);
+            if let Some(operation) = series.operations.get(index) {
+                operations.push(operation.to_string());
             }
         }
         self.draw_path(series, class, &path, &operations.join(","));
@@ -145,11 +147,11 @@ impl Plot {
     pub fn draw_connected_points(&mut self, series: &Series, max_gap: f64) {
         let mut path = String::new();
         let mut previous_x = None;
-        for &point in &series.points {
-            let is_connected = previous_x.is_some_and(|previous_x| point.0 - previous_x <= max_gap);
+        for &(x, y) in &series.points {
+            let is_connected = previous_x.is_some_and(|previous_x| x - previous_x <= max_gap);
             let command = if is_connected { 'L' } else { 'M' };
-            append_command(&mut path, command, self.to_pixels(point));
-            previous_x = Some(point.0);
+            append_command(&mut path, command, self.to_pixels((x, y)));
+            previous_x = Some(x);
         }
         self.draw_path(series, "course", &path, "");
         self.draw_points(series);
@@ -169,19 +171,25 @@ impl Plot {
     /// the next point.
     pub fn draw_curve(&mut self, series: &Series, stepped: bool) {
         let path = self.line_path(&series.points, stepped);
-        let class = ["course", "course dashed"][series.shape_index.min(1)];
+        let class = if series.shape_index == 0 {
+            "course"
+        } else {
+            "course dashed"
+        };
         self.draw_path(series, class, &path, "");
         self.add_legend_entry(series);
     }
 
     /// Fills the area below the points. Adds no legend entry.
     pub fn fill_area(&mut self, series: &Series) {
-        let (Some(first), Some(last)) = (series.points.first(), series.points.last()) else {
+        let (Some(&(first_x, _)), Some(&(last_x, _))) =
+            (series.points.first(), series.points.last())
+        else {
             return;
         };
         let mut path = self.line_path(&series.points, true);
-        append_command(&mut path, 'L', self.to_pixels((last.0, 0.0)));
-        append_command(&mut path, 'L', self.to_pixels((first.0, 0.0)));
+        append_command(&mut path, 'L', self.to_pixels((last_x, 0.0)));
+        append_command(&mut path, 'L', self.to_pixels((first_x, 0.0)));
         let area = self.svg.element("path").with("class", "area");
         area.with("fill", series.color).with("d", path).empty();
     }
@@ -191,7 +199,7 @@ impl Plot {
     pub fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [min, lower_quartile, median, upper_quartile, max] =
-            quantiles.map(|value| self.to_pixels((value, 0.0)).0);
+            quantiles.map(|value| self.x_pixel(value));
         let path = format!(
             "M{min} {y}H{q1}M{q3} {y}H{max}M{min} {top}V{bottom}M{max} {top}V{bottom}\
              M{q1} {top}H{q3}V{bottom}H{q1}zM{median} {top}V{bottom}",
@@ -221,7 +229,7 @@ impl Plot {
     /// `label` is the arrow's tooltip. `operation` is an optional history index. If it is given, the arrow links to
     /// that operation on the timeline page.
     pub fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
-        let (x, _) = self.to_pixels((at.as_secs_f64(), 0.0));
+        let x = self.x_pixel(at.as_secs_f64());
         let top = self.top;
         let draw = |svg: &mut Svg| {
             let path = svg.element("path").with("class", "moment");
@@ -259,18 +267,17 @@ impl Plot {
         let mut previous: Option<(f64, f64)> = None;
         for &point in points {
             let (x, y) = self.to_pixels(point);
-            match previous {
-                None => append_command(&mut path, 'M', (x, y)),
+            if let Some((previous_x, previous_y)) = previous {
                 // Skip a point that is within a tenth of a pixel of the previous point.
-                Some(previous) if (previous.0 - x).abs() < 0.1 && (previous.1 - y).abs() < 0.1 => {
+                if (previous_x - x).abs() < 0.1 && (previous_y - y).abs() < 0.1 {
                     continue;
                 }
-                Some(previous) => {
-                    if stepped {
-                        append_command(&mut path, 'L', (x, previous.1));
-                    }
-                    append_command(&mut path, 'L', (x, y));
+                if stepped {
+                    append_command(&mut path, 'L', (x, previous_y));
                 }
+                append_command(&mut path, 'L', (x, y));
+            } else {
+                append_command(&mut path, 'M', (x, y));
             }
             previous = Some((x, y));
         }
@@ -278,9 +285,15 @@ impl Plot {
     }
 
     fn to_pixels(&self, (x, y): (f64, f64)) -> (f64, f64) {
-        let x = LEFT + self.x.position_of(x) * (RIGHT - LEFT);
-        let y = BOTTOM - self.y.position_of(y) * (BOTTOM - self.top);
-        (x, y)
+        (self.x_pixel(x), self.y_pixel(y))
+    }
+
+    fn x_pixel(&self, x: f64) -> f64 {
+        LEFT + self.x.position_of(x) * (RIGHT - LEFT)
+    }
+
+    fn y_pixel(&self, y: f64) -> f64 {
+        BOTTOM - self.y.position_of(y) * (BOTTOM - self.top)
     }
 
     fn draw_path(&mut self, series: &Series, class: &str, path: &str, operations: &str) {
@@ -324,7 +337,7 @@ impl Plot {
             let top = self.top + height * strip.unwrap_or_default() as f64;
             let from = fault.from.as_secs_f64();
             let to = fault.to.as_secs_f64();
-            let [left, right] = [from, to].map(|at| self.to_pixels((at, 0.0)).0);
+            let [left, right] = [from, to].map(|at| self.x_pixel(at));
             let corner = (right.max(left + 1.0), top + height);
             let rect = self.svg.rect("fault", (left, top), corner);
             rect.with("fill", fault_color(name))
@@ -342,7 +355,7 @@ impl Plot {
 
     fn draw_axes(&mut self, x_label: &str, y_label: &str) {
         for tick in self.y.ticks() {
-            let y = self.to_pixels((0.0, tick.value)).1;
+            let y = self.y_pixel(tick.value);
             let class = if tick.label.is_some() { "grid" } else { "fine" };
             self.svg.line(class, (LEFT, y), (RIGHT, y));
             if let Some(label) = tick.label {

@@ -40,12 +40,14 @@ fn rates(timings: &[&Timing], window_secs: f64, end: Duration) -> Vec<(f64, f64)
     let last_window = (end.as_secs_f64() / window_secs) as usize;
     let mut counts = vec![0u64; last_window + 1];
     for timing in timings {
-        counts[last_window
-            .min(((timing.start_secs + timing.latency_ms / 1000.0) / window_secs) as usize)] += 1;
+        let completion_secs = timing.start_secs + timing.latency_ms / 1000.0;
+        let window = (completion_secs / window_secs) as usize;
+        counts[window.min(last_window)] += 1;
     }
     let midpoint = |index: usize| ((index as f64 + 0.5) * window_secs).min(end.as_secs_f64());
-    let counts = counts.into_iter().enumerate();
     counts
+        .into_iter()
+        .enumerate()
         .map(|(index, count)| (midpoint(index), count as f64 / window_secs))
         .collect()
 }

@@ -14,6 +14,9 @@ use eddy_harness::store::{MAELSTROM_STORE, RunDirectory};
 
 use crate::stored::{StoredRun, description_without_seed, find_runs, is_run};
 
+/// The length of the date and time at the start of a directory's name, as in `20261125T125524`.
+const TIME_CHARS: usize = 15;
+
 /// A stored run and its path.
 #[derive(Clone, Debug)]
 pub(super) struct ListedRun {
@@ -56,7 +59,7 @@ impl ListedRun {
 
     /// Returns the start time in the form `2026-11-25 12:55:24`.
     pub fn formatted_start_time(&self) -> String {
-        let digits = self.directory_name().get(..15).unwrap_or_default();
+        let digits = self.directory_name().get(..TIME_CHARS).unwrap_or_default();
         match DateTime::strptime("%Y%m%dT%H%M%S", digits) {
             Ok(time) => time.strftime("%Y-%m-%d %H:%M:%S").to_string(),
             Err(_) => self.directory_name().to_owned(),
@@ -80,20 +83,20 @@ impl RunCache {
     /// Returns all runs, newest first.
     pub fn read_all(&self, root: &Path) -> Vec<ListedRun> {
         let mut cache = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        let runs = find_runs(root).into_iter().filter_map(|directory| {
+        let mut runs = Vec::new();
+        for directory in find_runs(root) {
             let modified_at = modification_time(&directory.join("results.edn"));
-            let cached = cache
-                .get(&directory)
-                .filter(|(at, _)| Some(*at) == modified_at);
-            if let Some((_, run)) = cached {
-                return Some(run.clone());
+            if let Some((cached_at, run)) = cache.get(&directory)
+                && modified_at == Some(*cached_at)
+            {
+                runs.push(run.clone());
+            } else if let Some(run) = ListedRun::read(root, &directory) {
+                if let Some(modified_at) = modified_at {
+                    cache.insert(directory, (modified_at, run.clone()));
+                }
+                runs.push(run);
             }
-            let run = ListedRun::read(root, &directory)?;
-            if let Some(modified_at) = modified_at {
-                cache.insert(directory, (modified_at, run.clone()));
-            }
-            Some(run)
-        });
-        runs.collect()
+        }
+        runs
     }
 }

@@ -122,34 +122,54 @@ impl<'a> Attempt<'a> {
 /// The best attempt of each student at each test.
 type BestAttempts<'a> = BTreeMap<(&'a str, Test<'a>), Attempt<'a>>;
 
-/// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins a tie.
-fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> BestAttempts<'a> {
-    // Group the runs by student, test and build. Each run of an unofficial test gets a group of its own.
-    let mut run_groups: Vec<((&str, Test<'_>), Vec<&ListedRun>)> = Vec::new();
+/// The runs of one attempt, newest first.
+struct RunGroup<'a> {
+    student: &'a str,
+    test: Test<'a>,
+    runs: Vec<&'a ListedRun>,
+}
+
+/// Groups runs by student, test and build. Each run of an unofficial test gets a group of its own.
+fn group_runs<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> Vec<RunGroup<'a>> {
+    let mut groups: Vec<RunGroup<'a>> = Vec::new();
     for run in runs {
         let student = run.label().unwrap_or(&run.stored.program);
         for test in attempted_tests(run, tests) {
-            let same_build = run_groups
-                .iter_mut()
-                .find(|(key, runs)| *key == (student, test) && is_same_build(run, runs[0]));
+            let same_build = groups.iter_mut().find(|group| {
+                group.student == student && group.test == test && is_same_build(run, group.runs[0])
+            });
             match (same_build, test) {
-                (Some((_, runs)), Test::Official(..)) => runs.push(run),
-                _ => run_groups.push(((student, test), vec![run])),
+                (Some(group), Test::Official(..)) => group.runs.push(run),
+                _ => groups.push(RunGroup {
+                    student,
+                    test,
+                    runs: vec![run],
+                }),
             }
         }
     }
+    groups
+}
+
+/// Finds the best attempts among `runs`, which must be sorted newest first. The newest attempt wins
+/// a tie.
+fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> BestAttempts<'a> {
     let mut attempts = BestAttempts::new();
-    for (key, runs) in run_groups {
-        let attempt = match key.1 {
-            Test::Official(test_index, _) => Attempt::from_runs(&runs, &tests[test_index].suite),
-            Test::Unofficial(_) => Attempt::from_run(runs[0]),
+    for group in group_runs(runs, tests) {
+        let attempt = match group.test {
+            Test::Official(index, _) => Attempt::from_runs(&group.runs, &tests[index].suite),
+            Test::Unofficial(_) => Attempt::from_run(group.runs[0]),
         };
-        let newer_attempt = attempts.remove(&key);
-        let run_count = attempt.run_count + newer_attempt.as_ref().map_or(0, |best| best.run_count);
-        let best = newer_attempt
-            .filter(|best| best.rank() <= attempt.rank())
-            .unwrap_or(attempt);
-        attempts.insert(key, Attempt { run_count, ..best });
+        let key = (group.student, group.test);
+        let Some(best) = attempts.get_mut(&key) else {
+            attempts.insert(key, attempt);
+            continue;
+        };
+        let run_count = best.run_count + attempt.run_count;
+        if attempt.rank() < best.rank() {
+            *best = attempt;
+        }
+        best.run_count = run_count;
     }
     attempts
 }
@@ -166,8 +186,11 @@ fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Tes
     if !official_tests.is_empty() {
         return official_tests;
     }
-    let options = Some(run.description()).filter(|text| !text.is_empty());
-    vec![Test::Unofficial(options.unwrap_or(&run.stored.workload))]
+    let options = match run.description() {
+        "" => run.stored.workload.as_str(),
+        description => description,
+    };
+    vec![Test::Unofficial(options)]
 }
 
 /// Returns whether two runs are known to use the same build and arguments. Returns `false` if either run was

@@ -24,6 +24,13 @@ pub(super) struct Advice {
 }
 
 impl Advice {
+    fn new(instruction: String, commands: Vec<String>) -> Advice {
+        Advice {
+            instruction,
+            commands,
+        }
+    }
+
     pub fn to_text(&self) -> String {
         let text = format!(
             "{}\n  {}",
@@ -39,10 +46,8 @@ impl BuildComparison {
     pub(super) fn advice(&self) -> Vec<Advice> {
         let mut steps = self.steps_that_add_runs();
         if let Some(command) = self.command_for_added_runs() {
-            steps.push(Advice {
-                instruction: "Then compare the builds:".to_owned(),
-                commands: vec![command],
-            });
+            let instruction = "Then compare the builds:".to_owned();
+            steps.push(Advice::new(instruction, vec![command]));
         }
         if let Some(advice) = self.advice_for_own_maelstrom() {
             steps[0]
@@ -86,6 +91,10 @@ impl BuildComparison {
             }
         };
         self.open_changes().map(needed_runs).max()
+    }
+
+    fn needs_more_runs(&self) -> bool {
+        self.needed_runs().is_some()
     }
 
     /// Returns whether the next comparison will use the present runs along with the new ones.
@@ -134,8 +143,9 @@ impl BuildComparison {
         if self.has_separate_homes() && programs.len() == self.builds.len() {
             return false;
         }
-        let has_twin = |contrast: Contrast<'_>| contrast.baseline.looks_like(contrast.build);
-        builds.iter().any(Build::is_replaced) || builds.len() > 1 && self.contrasts().any(has_twin)
+        let look_alike = |contrast: Contrast<'_>| contrast.baseline.looks_like(contrast.build);
+        let has_lookalikes = builds.len() > 1 && self.contrasts().any(look_alike);
+        has_lookalikes || builds.iter().any(Build::is_replaced)
     }
 
     /// Returns the steps that add enough runs, or none if every main metric is settled.
@@ -149,64 +159,49 @@ impl BuildComparison {
             total = total.min(self.baseline().counted_runs().count());
         }
         let needs_restoring = self.needs_restoring(builds);
-        let command = |build: &Build| {
-            // A simulation repeats its first seeds, a rebuilt program has a new stamp, and quiet
-            // runs replace others.
-            let starts_over = needs_restoring
-                || !self.keeps_runs()
-                || build.bench() == Bench::Simulated
-                || build.overload().is_some();
-            let kept = if starts_over { 0 } else { build.run_count() };
-            let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();
-            let arguments =
-                build.arguments_for_runs(total.saturating_sub(kept).max(1), first_seed)?;
-            Some(match build.home() {
-                Some(home) => {
-                    let eddy = own_program_name_elsewhere();
-                    format!("(cd {} && {eddy} test {arguments})", quote(home))
-                }
-                None => format!("{} test {arguments}", own_program_name()),
-            })
-        };
         let goal = self.goal(builds, total);
-        let step = |instruction: String, commands: &[String]| Advice {
-            instruction,
-            commands: commands.to_vec(),
-        };
-        let Some(mut commands) = builds.iter().map(command).collect::<Option<Vec<String>>>() else {
+        let commands: Option<Vec<String>> = builds
+            .iter()
+            .map(|build| self.command_that_adds_runs(build, total, needs_restoring))
+            .collect();
+        let Some(mut commands) = commands else {
             let action = if builds.iter().all(Build::has_known_version) {
                 "repeat the test"
             } else {
                 "let Eddy start them, with `eddy test` or `eddy suite`"
             };
-            return vec![step(format!("{goal}, {action}."), &[])];
+            return vec![Advice::new(format!("{goal}, {action}."), Vec::new())];
         };
-        if !needs_restoring {
-            commands.dedup();
-            return vec![step(format!("{goal}, run:"), &commands)];
+        if needs_restoring {
+            return steps_with_restoring(&goal, builds, commands);
         }
-        // A command tests whatever file is there, so two of them must not run without a rebuild in
-        // between.
-        if builds.len() > 1 && commands.iter().all(|command| *command == commands[0]) {
-            let instruction = format!(
-                "{goal}, restore each version in turn, beginning with {}, and run this after \
-                 building it:",
-                builds[0].name()
-            );
-            return vec![step(instruction, &commands[..1])];
-        }
-        let mut opening = format!("{goal},");
-        builds
-            .iter()
-            .zip(commands)
-            .map(|(build, command)| {
-                let opening = std::mem::replace(&mut opening, "Then".to_owned());
-                step(
-                    format!("{opening} restore {} and run:", build.name()),
-                    &[command],
-                )
-            })
-            .collect()
+        commands.dedup();
+        vec![Advice::new(format!("{goal}, run:"), commands)]
+    }
+
+    /// Returns the command that brings `build` to `total` runs, if Eddy can repeat its test.
+    fn command_that_adds_runs(
+        &self,
+        build: &Build,
+        total: usize,
+        needs_restoring: bool,
+    ) -> Option<String> {
+        // A simulation repeats its first seeds, a rebuilt program has a new stamp, and quiet runs
+        // replace others.
+        let starts_over = needs_restoring
+            || !self.keeps_runs()
+            || build.bench() == Bench::Simulated
+            || build.overload().is_some();
+        let kept = if starts_over { 0 } else { build.run_count() };
+        let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();
+        let arguments = build.arguments_for_runs(total.saturating_sub(kept).max(1), first_seed)?;
+        Some(match build.home() {
+            Some(home) => {
+                let eddy = own_program_name_elsewhere();
+                format!("(cd {} && {eddy} test {arguments})", quote(home))
+            }
+            None => format!("{} test {arguments}", own_program_name()),
+        })
     }
 
     /// Returns a phrase such as "For 5 runs of each build".
@@ -224,7 +219,9 @@ impl BuildComparison {
 
     /// Returns the command that compares the builds once the advised runs exist.
     pub(super) fn command_for_added_runs(&self) -> Option<String> {
-        self.needed_runs()?;
+        if !self.needs_more_runs() {
+            return None;
+        }
         let are_distinct = |names: &[String]| BTreeSet::from_iter(names).len() == self.builds.len();
         let store_in = |home: Option<&Path>| quote(&home.unwrap_or(Path::new("")).join("store"));
         let test_of = |build: &Build| Some(shell_quote(build.tags().first()?.suite.short_name()));
@@ -256,54 +253,71 @@ impl BuildComparison {
 
     /// Returns a command with `--vs`, if the user's own Maelstrom made the runs and a metric is open.
     fn advice_for_own_maelstrom(&self) -> Option<Advice> {
-        self.needed_runs()?;
-        if self.builds.iter().any(Build::has_known_version) {
+        if !self.needs_more_runs() || self.builds.iter().any(Build::has_known_version) {
             return None;
         }
-        let pools = [self.baseline(), self.last_build()]
-            .map(|build| build.directories.first().map(|run| similar_runs(run)));
-        let [Some(before), Some(after)] = pools else {
+        let (hint, sides) = self.suggest_sides()?;
+        if sides.iter().any(Vec::is_empty) {
             return None;
-        };
+        }
+        let [before, after] =
+            sides.map(|runs| Vec::from_iter(runs.iter().map(|run| quote(run))).join(" "));
         let opening = "Runs of your own Maelstrom count together on one side of --vs.";
-        let directories = [before.first()?.parent()?, after.first()?.parent()?];
-        let (hint, sides) = if !is_same_run(directories[0], directories[1]) {
+        let command = format!("{} compare {before} --vs {after}", own_program_name());
+        Some(Advice::new(format!("{opening} {hint}"), vec![command]))
+    }
+
+    /// Returns a hint for the user, and the paths to put on each side of `--vs`.
+    fn suggest_sides(&self) -> Option<(&'static str, [Vec<PathBuf>; 2])> {
+        let (baseline, last_build) = (self.baseline(), self.last_build());
+        let before = similar_runs(baseline.directories.first()?);
+        let after = similar_runs(last_build.directories.first()?);
+        let before_directory = before.first()?.parent()?;
+        let after_directory = after.first()?.parent()?;
+        if !is_same_run(before_directory, after_directory) {
             let hint = if self.selection == Selection::Sides {
                 "Repeat the test, with each build's runs in its directory. This uses all of them:"
             } else {
                 "If each of these directories has only one build, this uses all of its runs, \
                  including any that you add:"
             };
-            (
-                hint,
-                directories.map(|directory| vec![directory.to_owned()]),
-            )
+            let sides = [before_directory, after_directory].map(|path| vec![path.to_owned()]);
+            Some((hint, sides))
         } else if self.selection == Selection::Sides {
-            let sides = [self.baseline(), self.last_build()].map(|side| side.directories.clone());
-            ("Repeat the test, and add each new run to its side:", sides)
+            let sides = [baseline, last_build].map(|side| side.directories.clone());
+            Some(("Repeat the test, and add each new run to its side:", sides))
         } else if !is_same_run(&before[0], &after[0]) {
-            (
-                "If you have not edited the programs between these runs:",
-                [before, after],
-            )
+            let hint = "If you have not edited the programs between these runs:";
+            Some((hint, [before, after]))
         } else {
             let hint = "These are the latest runs, oldest first. Move --vs to where the program \
                         changed, and leave out the runs of other versions:";
-            (hint, split_runs(before, &self.last_build().directories[0]))
-        };
-        if sides.iter().any(Vec::is_empty) {
-            return None;
+            Some((hint, split_runs(before, &last_build.directories[0])))
         }
-        let [before, after] =
-            sides.map(|runs| Vec::from_iter(runs.iter().map(|run| quote(run))).join(" "));
-        Some(Advice {
-            instruction: format!("{opening} {hint}"),
-            commands: vec![format!(
-                "{} compare {before} --vs {after}",
-                own_program_name()
-            )],
-        })
     }
+}
+
+/// Returns steps that restore each build before its command runs. A command tests whatever file is
+/// there, so two commands must not run without a rebuild in between.
+fn steps_with_restoring(goal: &str, builds: &[Build], commands: Vec<String>) -> Vec<Advice> {
+    if builds.len() > 1 && commands.iter().all(|command| *command == commands[0]) {
+        let instruction = format!(
+            "{goal}, restore each version in turn, beginning with {}, and run this after \
+             building it:",
+            builds[0].name()
+        );
+        return vec![Advice::new(instruction, commands[..1].to_vec())];
+    }
+    let mut steps = Vec::new();
+    for (build, command) in builds.iter().zip(commands) {
+        let instruction = if steps.is_empty() {
+            format!("{goal}, restore {} and run:", build.name())
+        } else {
+            format!("Then restore {} and run:", build.name())
+        };
+        steps.push(Advice::new(instruction, vec![command]));
+    }
+    steps
 }
 
 /// Splits runs, oldest first, into two sides of which the second begins with `pivot` if possible.

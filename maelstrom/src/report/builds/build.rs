@@ -109,15 +109,14 @@ impl Build {
     }
 
     fn add(&mut self, run: Measurement) {
-        if run
-            .directory
-            .as_ref()
-            .is_some_and(|path| self.has_run(path))
-        {
-            return;
+        if let Some(path) = &run.directory {
+            if self.has_run(path) {
+                return;
+            }
+            if path.is_dir() {
+                self.directories.push(path.clone());
+            }
         }
-        self.directories
-            .extend(run.directory.clone().filter(|path| path.is_dir()));
         // A replay is the same run again, and would make the spread seem smaller than it is.
         if !self.runs.iter().any(|other| other.has_seed_of(&run)) {
             self.runs.push(run);
@@ -144,16 +143,14 @@ impl Build {
     /// Returns whether the program may have changed since the runs.
     pub(super) fn is_replaced(&self) -> bool {
         let record = self.record();
-        let command = record
-            .program
-            .split_first()
-            .zip(record.program_stamp.as_ref());
+        let (Some((program, arguments)), Some(stamp)) =
+            (record.program.split_first(), &record.program_stamp)
+        else {
+            return true;
+        };
+        let current_stamp = Files::of(program.as_ref(), arguments).stamp;
         // The stamps of earlier releases end after the arguments.
-        command.is_none_or(|((program, arguments), stamp)| {
-            !Files::of(program.as_ref(), arguments)
-                .stamp
-                .starts_with(stamp)
-        })
+        !current_stamp.starts_with(stamp)
     }
 
     pub(super) fn counted_runs(&self) -> impl Iterator<Item = &Measurement> {
@@ -250,13 +247,14 @@ impl Build {
 
     /// Returns the directories of the stored runs, beginning with those whose metrics are compared.
     pub(super) fn examples(&self) -> Vec<PathBuf> {
-        let mut paths = self.directories.clone();
-        paths.sort_by_key(|path| {
+        let is_in_sample = |path: &PathBuf| {
             self.sample
                 .iter()
-                .all(|run| run.directory.as_ref() != Some(path))
-        });
-        paths
+                .any(|run| run.directory.as_ref() == Some(path))
+        };
+        let (compared, others): (Vec<PathBuf>, Vec<PathBuf>) =
+            self.directories.iter().cloned().partition(is_in_sample);
+        [compared, others].concat()
     }
 
     pub(super) fn program(&self) -> String {
@@ -308,7 +306,8 @@ impl Build {
             .collect()
     }
 
-    /// Returns whether all runs are known to be of one build. The user may form a side of others.
+    /// Returns whether all runs are known to be of one build. With `--vs`, the user can put runs of
+    /// different builds on one side.
     pub(super) fn is_uniform(&self) -> bool {
         let record = self.record();
         self.runs[1..].iter().all(|run| {
@@ -322,18 +321,17 @@ impl Build {
     /// `None` if the test is from a user's suite file, or if the run's command is unknown. A
     /// simulated test without a name starts at `first_seed`.
     pub(super) fn arguments_for_runs(&self, count: usize, first_seed: u64) -> Option<String> {
-        let options = test_options(self.record());
-        let options = with_values(&options);
+        let command_words = test_options(self.record());
+        let options = with_values(&command_words);
         if options.is_empty() {
             return None;
         }
         let first_seed = first_seed.to_string();
         let (mut words, suite_options) = match self.tags().first() {
             Some(SuiteTag { suite, .. }) => {
-                Suite::named(&suite.name)
-                    .ok()?
-                    .iter()
-                    .find(|built_in| built_in.options == suite.options)?;
+                if !is_built_in(suite) {
+                    return None;
+                }
                 let words = vec![suite.short_name(), "--seeds"];
                 (words, with_values(&suite.options))
             }
@@ -363,6 +361,15 @@ impl Build {
         let words: Vec<String> = words.into_iter().map(shell_quote).collect();
         Some(words.join(" "))
     }
+}
+
+/// Returns whether the suite's name selects a built-in suite with the same options.
+fn is_built_in(suite: &Suite) -> bool {
+    Suite::named(&suite.name).is_ok_and(|suites| {
+        suites
+            .iter()
+            .any(|built_in| built_in.options == suite.options)
+    })
 }
 
 /// Returns a run's program and its arguments, with paths relative to the working directory where

@@ -90,7 +90,7 @@ impl<'a> Contrast<'a> {
     }
 
     fn is_simulated(self) -> bool {
-        self.builds().map(Build::bench) == [Bench::Simulated; 2]
+        self.baseline.bench() == Bench::Simulated && self.build.bench() == Bench::Simulated
     }
 
     /// Returns whether the builds were simulated with the same seeds, and therefore the same requests and faults.
@@ -100,12 +100,13 @@ impl<'a> Contrast<'a> {
 
     pub fn has_unequal_faults(self) -> bool {
         let [before, after] = self.builds().map(|build| &build.record().faults);
-        before != after || !before.is_empty() && !self.is_paired()
+        let has_unpaired_faults = !before.is_empty() && !self.is_paired();
+        before != after || has_unpaired_faults
     }
 
     /// Returns whether the machine was overloaded in any run.
     pub fn has_overload(self) -> bool {
-        self.baseline.overload().or(self.build.overload()).is_some()
+        self.baseline.overload().is_some() || self.build.overload().is_some()
     }
 
     /// Returns the changes in these metrics, or none if a build failed too often.
@@ -119,33 +120,38 @@ impl<'a> Contrast<'a> {
     /// Returns `None` if either build has no value of the metric.
     pub fn change(self, metric: &Metric) -> Option<Change> {
         let values = self.builds().map(|build| build.values(metric));
-        let run_count = values[0].len().min(values[1].len());
-        let means = (run_count > 0).then(|| values.each_ref().map(|sample| mean(sample)))?;
+        let [before, after] = &values;
+        let run_count = before.len().min(after.len());
+        if run_count == 0 {
+            return None;
+        }
+        let (mean_before, mean_after) = (mean(before), mean(after));
         let is_paired = self.is_paired() && run_count == self.build.run_count();
         let interval = Interval::new(&values, is_paired);
-        let is_large = self.is_large(metric, means);
+        let is_large = self.is_large(metric, mean_before, mean_after);
+        let chance_effect = if is_large && !self.has_unequal_faults() && runs_agree(&values) {
+            0.0
+        } else {
+            interval.map_or(f64::INFINITY, |interval| interval.margin)
+        };
         Some(Change {
             metric: metric.clone(),
-            baseline: means[0],
-            difference: means[1] - means[0],
+            baseline: mean_before,
+            difference: mean_after - mean_before,
             interval,
             is_large,
-            chance_effect: match interval {
-                _ if is_large && !self.has_unequal_faults() && runs_agree(&values) => 0.0,
-                Some(interval) => interval.margin,
-                None => f64::INFINITY,
-            },
-            machine_effect: self.machine_effect(metric, means[0].min(means[1])),
+            chance_effect,
+            machine_effect: self.machine_effect(metric, mean_before.min(mean_after)),
         })
     }
 
     /// The high quantiles of latency are never large, because one slow operation decides them. One long partition can
     /// likewise decide the median.
-    fn is_large(self, metric: &Metric, means: [f64; 2]) -> bool {
+    fn is_large(self, metric: &Metric, before: f64, after: f64) -> bool {
         let is_long_median = *metric == Metric::Median
-            && (means[1] - means[0]).abs() > LARGE_LATENCY_MS
+            && (after - before).abs() > LARGE_LATENCY_MS
             && !self.has_unequal_faults();
-        ratio(means) >= LARGE_FACTOR && (!is_latency(metric) || is_long_median)
+        ratio([before, after]) >= LARGE_FACTOR && (!is_latency(metric) || is_long_median)
     }
 
     /// Returns the likeliest reason why `change` is not settled.
@@ -165,27 +171,43 @@ impl<'a> Contrast<'a> {
 
     /// Returns whether the clients fell well short of the requested rate in any run.
     pub fn has_low_rate(self) -> bool {
-        self.baseline.low_rate().or(self.build.low_rate()).is_some()
+        self.baseline.low_rate().is_some() || self.build.low_rate().is_some()
     }
 
-    /// A slow machine raises latencies, the highest without bound. It also lowers the request rate, and messages that are
-    /// sent in rounds are then shared among fewer operations. A rate that is much lower, or lower over many quiet runs,
-    /// is the program's own doing.
+    /// Returns the largest difference in a metric that a slow machine could explain.
     fn machine_effect(self, metric: &Metric, lower_mean: f64) -> f64 {
-        let rate_ratio = ratio(
-            self.builds()
-                .map(|build| mean(&build.rates()) / build.record().rate),
-        );
-        match (is_latency(metric), self.has_overload()) {
-            _ if self.is_simulated() => 0.0,
-            (true, true) if *metric == Metric::Median => {
-                LARGE_LATENCY_MS.max(lower_mean * (LARGE_FACTOR - 1.0))
-            }
-            (true, true) => f64::INFINITY,
-            (true, false) => 0.0,
-            (false, false) if !self.has_low_rate() || self.run_count() >= ADVISED_RUNS => 0.0,
-            (false, _) => lower_mean * (rate_ratio.min(LARGE_FACTOR) - 1.0),
+        if self.is_simulated() {
+            0.0
+        } else if is_latency(metric) {
+            self.overload_effect(metric, lower_mean)
+        } else {
+            self.rate_effect(lower_mean)
         }
+    }
+
+    /// An overloaded machine raises latencies, the highest without bound.
+    fn overload_effect(self, latency: &Metric, lower_mean: f64) -> f64 {
+        if !self.has_overload() {
+            0.0
+        } else if *latency == Metric::Median {
+            LARGE_LATENCY_MS.max(lower_mean * (LARGE_FACTOR - 1.0))
+        } else {
+            f64::INFINITY
+        }
+    }
+
+    /// A slow machine lowers the request rate, and messages that are sent in rounds are then shared
+    /// among fewer operations. A rate that is much lower, or lower over many quiet runs, is the
+    /// program's own doing.
+    fn rate_effect(self, lower_mean: f64) -> f64 {
+        let has_unexplained_low_rate = self.has_low_rate() && self.run_count() < ADVISED_RUNS;
+        if !self.has_overload() && !has_unexplained_low_rate {
+            return 0.0;
+        }
+        let reached_fractions = self
+            .builds()
+            .map(|build| mean(&build.rates()) / build.record().rate);
+        lower_mean * (ratio(reached_fractions).min(LARGE_FACTOR) - 1.0)
     }
 }
 
@@ -253,11 +275,11 @@ fn runs_agree(values: &[Vec<f64>; 2]) -> bool {
     let Some(interval) = Interval::new(&logarithms, false) else {
         return true;
     };
-    let gap = (mean(&logarithms[1]) - mean(&logarithms[0])) * (after - before).signum();
-    gap > interval.margin
-        || logarithms
-            .iter()
-            .all(|values| variance(values).sqrt() <= AGREEING_DEVIATION)
+    let [log_before, log_after] = &logarithms;
+    let gap = (mean(log_after) - mean(log_before)) * (after - before).signum();
+    let is_tight = |values: &[f64]| variance(values).sqrt() <= AGREEING_DEVIATION;
+    let are_both_tight = is_tight(log_before) && is_tight(log_after);
+    gap > interval.margin || are_both_tight
 }
 
 pub(super) fn is_latency(metric: &Metric) -> bool {

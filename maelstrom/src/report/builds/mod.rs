@@ -63,17 +63,7 @@ impl BuildComparison {
         omissions: Vec<String>,
     ) -> BuildComparison {
         builds.iter_mut().for_each(Build::select_sample);
-        let mut paired: Vec<&mut Build> = builds
-            .iter_mut()
-            .filter(|build| build.bench() == Bench::Simulated && build.is_comparable())
-            .collect();
-        let seeds: Vec<Vec<u64>> = paired.iter().map(|build| build.seeds()).collect();
-        let is_shared = |seed: &u64| seeds.iter().all(|build_seeds| build_seeds.contains(seed));
-        if seeds.iter().flatten().any(is_shared) {
-            for build in &mut paired {
-                build.sample.retain(|run| is_shared(&run.record.seed));
-            }
-        }
+        keep_shared_seeds(&mut builds);
         BuildComparison {
             builds,
             selection,
@@ -132,6 +122,7 @@ impl BuildComparison {
         let position = builds
             .iter()
             .position(|build| build.directories.contains(directory))?;
+        // Move the build of `result` to the front, and keep the order of the others.
         builds[..=position].rotate_right(1);
         let conditions = conditions_of(builds[0].record());
         builds.retain(|build| conditions_of(build.record()) == conditions);
@@ -148,10 +139,12 @@ impl BuildComparison {
             builds.partition(|build| build.bench() == latest.bench());
         let mut omissions = Vec::new();
         if earlier.is_empty() {
-            omissions.extend(elsewhere.first().map(|build| {
+            if let Some(build) = elsewhere.first() {
                 let place = build.bench().phrase();
-                format!("The runs {place} are left out, because the harness differs.")
-            }));
+                omissions.push(format!(
+                    "The runs {place} are left out, because the harness differs."
+                ));
+            }
             return Some(BuildComparison::new(
                 vec![latest],
                 Selection::LatestBuilds,
@@ -276,6 +269,22 @@ impl BuildComparison {
     }
 }
 
+/// Reduces the samples of the simulated builds to the seeds that all of them ran, if there are any,
+/// so that their runs can be compared in pairs.
+fn keep_shared_seeds(builds: &mut [Build]) {
+    let mut paired: Vec<&mut Build> = builds
+        .iter_mut()
+        .filter(|build| build.bench() == Bench::Simulated && build.is_comparable())
+        .collect();
+    let seeds: Vec<Vec<u64>> = paired.iter().map(|build| build.seeds()).collect();
+    let is_shared = |seed: &u64| seeds.iter().all(|build_seeds| build_seeds.contains(seed));
+    if seeds.iter().flatten().any(is_shared) {
+        for build in &mut paired {
+            build.sample.retain(|run| is_shared(&run.record.seed));
+        }
+    }
+}
+
 /// Returns the builds of one test, newest first. `is_member` selects its runs.
 ///
 /// Tests such as 5b and 5c have the same options, so the previous build may have run under another name. Such a run
@@ -289,13 +298,13 @@ fn candidate_builds(
     };
     let conditions = conditions_of(&newest.record);
     let runs = finished_runs(store, &|bench, record, tags| {
-        is_member(bench, record, tags)
-            || bench == newest.bench && conditions_of(record) == conditions
+        let is_same_test = || bench == newest.bench && conditions_of(record) == conditions;
+        is_member(bench, record, tags) || is_same_test()
     });
     let close_runs = runs.iter().filter(|run| {
-        is_member(run.bench, &run.record, &run.tags)
-            || run.time < newest.time
-                && run.record.program.get(1..) == newest.record.program.get(1..)
+        let has_same_arguments = run.record.program.get(1..) == newest.record.program.get(1..);
+        let is_predecessor = run.time < newest.time && has_same_arguments;
+        is_member(run.bench, &run.record, &run.tags) || is_predecessor
     });
     let close_builds = Build::group(close_runs.cloned().collect());
     let all_builds = Build::group(runs);

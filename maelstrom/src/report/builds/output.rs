@@ -18,11 +18,11 @@ use crate::table::{Table, align_columns, wrap_text};
 impl BuildComparison {
     /// Returns the answer and the command that settles it, for the result of a test.
     pub fn to_summary(&self) -> String {
-        let counts = self.builds.iter().map(Build::run_count);
+        let has_several_runs = self.builds.iter().any(|build| build.run_count() > 1);
         let mut lines = Vec::new();
         if self.baseline().is_comparable() {
             // The table above the summary shows the worst run.
-            lines.push(if counts.max() > Some(1) {
+            lines.push(if has_several_runs {
                 "Since the previous build, in the mean of the runs (the table has the worst run):"
                     .to_owned()
             } else {
@@ -62,48 +62,14 @@ impl BuildComparison {
     /// Returns the keys that `eddy compare --json` has beside those of the single runs.
     pub(in crate::report) fn to_json(&self) -> Json {
         let metrics = self.metrics();
-        let build = |build: &Build| {
-            let runs = build.runs.iter().map(|run| {
-                json!({
-                    "seed": (run.bench != Bench::Maelstrom).then_some(run.record.seed),
-                    "status": run.status,
-                    "metrics": run.metrics,
-                    "directory": run.directory,
-                })
-            });
-            json!({
-                "label": build.label,
-                "program": build.program(),
-                "bench": build.bench(),
-                "counted-runs": build.counted_runs().count(),
-                "runs": runs.collect::<Json>(),
-            })
-        };
-        let changes = |contrast: Contrast<'_>| {
-            let changes: BTreeMap<&str, Json> = metrics
-                .iter()
-                .filter_map(|metric| {
-                    let change = contrast.change(metric)?;
-                    let is_comparable = contrast.builds().into_iter().all(Build::is_comparable);
-                    let json = json!({
-                        "finding": if is_comparable { change.trend() } else { Trend::Unsure },
-                        "difference": change.difference,
-                        "margin": change.margin(),
-                        "percent": change.percent(change.difference),
-                    });
-                    Some((metric.name(), json))
-                })
-                .collect();
-            json!({
-                "build": contrast.build.label,
-                "paired-seeds": if contrast.is_paired() { contrast.build.run_count() } else { 0 },
-                "metrics": changes,
-            })
-        };
+        let changes: Json = self
+            .contrasts()
+            .map(|contrast| changes_to_json(contrast, &metrics))
+            .collect();
         json!({
             "answer": self.answer(),
-            "builds": self.builds.iter().map(build).collect::<Json>(),
-            "changes": self.contrasts().map(changes).collect::<Json>(),
+            "builds": self.builds.iter().map(build_to_json).collect::<Json>(),
+            "changes": changes,
             "caveats": self.caveats(),
             "commands": self.steps_that_add_runs().into_iter().flat_map(|step| step.commands).collect::<Json>(),
             "compare-command": self.command_for_added_runs(),
@@ -198,6 +164,46 @@ impl BuildComparison {
         }
         legend
     }
+}
+
+fn build_to_json(build: &Build) -> Json {
+    let runs = build.runs.iter().map(|run| {
+        json!({
+            "seed": (run.bench != Bench::Maelstrom).then_some(run.record.seed),
+            "status": run.status,
+            "metrics": run.metrics,
+            "directory": run.directory,
+        })
+    });
+    json!({
+        "label": build.label,
+        "program": build.program(),
+        "bench": build.bench(),
+        "counted-runs": build.counted_runs().count(),
+        "runs": runs.collect::<Json>(),
+    })
+}
+
+fn changes_to_json(contrast: Contrast<'_>, metrics: &[Metric]) -> Json {
+    let is_comparable = contrast.builds().into_iter().all(Build::is_comparable);
+    let mut changes = BTreeMap::new();
+    for metric in metrics {
+        let Some(change) = contrast.change(metric) else {
+            continue;
+        };
+        let json = json!({
+            "finding": if is_comparable { change.trend() } else { Trend::Unsure },
+            "difference": change.difference,
+            "margin": change.margin(),
+            "percent": change.percent(change.difference),
+        });
+        changes.insert(metric.name(), json);
+    }
+    json!({
+        "build": contrast.build.label,
+        "paired-seeds": if contrast.is_paired() { contrast.build.run_count() } else { 0 },
+        "metrics": changes,
+    })
 }
 
 /// Returns the program, the test, the harness and the time of the latest run.

@@ -5,7 +5,9 @@ use maud::{Markup, html};
 
 use super::BuildComparison;
 use crate::report::plot::Scale;
-use crate::results::{Metric, Reference, bytes_per_op, format_bound, format_metric_value};
+use crate::results::{
+    Metric, Reference, SuiteResult, bytes_per_op, format_bound, format_metric_value,
+};
 
 /// The height of a row, which has a label and then the runs, in pixels.
 const ROW_HEIGHT: usize = 38;
@@ -35,41 +37,7 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
     let solutions = tag
         .filter(|tag| !tag.has_custom_options)
         .map_or_else(Vec::new, |tag| Reference::solutions(&tag.suite, usize::MAX));
-    let plot = |metric: Metric, title: &str| {
-        let mut rows = Vec::new();
-        for (index, build) in comparison.builds.iter().enumerate() {
-            rows.push(Row {
-                label: &build.label,
-                class: if index == 0 { "baseline" } else { "changed" },
-                values: build.shown_values(&metric),
-            });
-        }
-        if rows.iter().all(|row| row.values.is_empty()) {
-            return html! {};
-        }
-        for (label, solution) in &solutions {
-            let values = solution
-                .runs
-                .iter()
-                .filter_map(|run| run.metrics()?.values.get(&metric).copied());
-            rows.push(Row {
-                label,
-                class: "ours",
-                values: values.collect(),
-            });
-        }
-        rows.retain(|row| !row.values.is_empty());
-        let limits = comparison.suites().filter_map(|suite| {
-            let value = *suite.limits.get(&metric)?;
-            let name = suite.short_name();
-            let bound = format_bound(&metric, value);
-            Some(Limit {
-                label: format!("Fly.io's limit, {name}: {bound}"),
-                value,
-            })
-        });
-        render_metric(title, &metric, &rows, &Vec::from_iter(limits))
-    };
+    let plot = |metric: Metric, title: &str| render_plot(comparison, &solutions, &metric, title);
     html! {
         div.strips {
             (plot(Metric::MsgsPerOp, "Messages per operation"))
@@ -82,6 +50,53 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
             @if !solutions.is_empty() { " Our solutions were simulated in process, so their latencies include no time for I/O." }
         }
     }
+}
+
+/// Renders the plot of one metric, or nothing if no build has a value for it.
+fn render_plot(
+    comparison: &BuildComparison,
+    solutions: &[(&str, SuiteResult)],
+    metric: &Metric,
+    title: &str,
+) -> Markup {
+    let mut rows = Vec::new();
+    for (index, build) in comparison.builds.iter().enumerate() {
+        rows.push(Row {
+            label: &build.label,
+            class: if index == 0 { "baseline" } else { "changed" },
+            values: build.shown_values(metric),
+        });
+    }
+    if rows.iter().all(|row| row.values.is_empty()) {
+        return html! {};
+    }
+    for (label, solution) in solutions {
+        let values = solution
+            .runs
+            .iter()
+            .filter_map(|run| run.metrics()?.values.get(metric).copied())
+            .collect();
+        rows.push(Row {
+            label,
+            class: "ours",
+            values,
+        });
+    }
+    rows.retain(|row| !row.values.is_empty());
+    render_metric(title, metric, &rows, &limits_on(comparison, metric))
+}
+
+fn limits_on(comparison: &BuildComparison, metric: &Metric) -> Vec<Limit> {
+    let mut limits = Vec::new();
+    for suite in comparison.suites() {
+        if let Some(&value) = suite.limits.get(metric) {
+            let name = suite.short_name();
+            let bound = format_bound(metric, value);
+            let label = format!("Fly.io's limit, {name}: {bound}");
+            limits.push(Limit { label, value });
+        }
+    }
+    limits
 }
 
 fn render_metric(title: &str, metric: &Metric, rows: &[Row<'_>], limits: &[Limit]) -> Markup {

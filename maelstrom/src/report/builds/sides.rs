@@ -66,8 +66,9 @@ pub(super) fn of(names: &[NamedRun], runs: &[Measurement]) -> Vec<Build> {
 ///
 /// Returns a message if a run is on both sides, or if the runs of one side cannot be averaged.
 pub(super) fn of_choice(sides: &[Vec<NamedRun>; 2]) -> Result<Vec<Build>, String> {
-    for left in &sides[0] {
-        if let Some(right) = sides[1]
+    let [left_side, right_side] = sides;
+    for left in left_side {
+        if let Some(right) = right_side
             .iter()
             .find(|right| is_same_run(&left.path, &right.path))
         {
@@ -78,7 +79,7 @@ pub(super) fn of_choice(sides: &[Vec<NamedRun>; 2]) -> Result<Vec<Build>, String
         }
     }
     let names = sides.concat();
-    let mut builds = vec![merge(&sides[0], &names)?, merge(&sides[1], &names)?];
+    let mut builds = vec![merge(left_side, &names)?, merge(right_side, &names)?];
     if builds[0].label == builds[1].label {
         for build in &mut builds {
             build.label = build.runs[0].time.clone();
@@ -110,15 +111,7 @@ fn merge(side: &[NamedRun], names: &[NamedRun]) -> Result<Build, String> {
     let first = &side[0];
     let label = if side.iter().all(|named| named.name == first.name) {
         first.name.display().to_string()
-    } else if let Some(parent) = first.path.parent()
-        && !parent.as_os_str().is_empty()
-        && names
-            .iter()
-            .filter(|named| named.path.starts_with(parent))
-            .count()
-            == side.len()
-        && side.iter().all(|named| named.path.starts_with(parent))
-    {
+    } else if let Some(parent) = exclusive_directory(side, names) {
         parent.display().to_string()
     } else {
         runs[0].time.clone()
@@ -127,6 +120,17 @@ fn merge(side: &[NamedRun], names: &[NamedRun]) -> Result<Build, String> {
         label,
         ..Build::of_runs(&runs)
     })
+}
+
+/// Returns the directory of the side's first run, if it holds all runs of `side` and no other run
+/// in `names`.
+fn exclusive_directory<'a>(side: &'a [NamedRun], names: &[NamedRun]) -> Option<&'a Path> {
+    let directory = side[0].path.parent()?;
+    let is_inside = |named: &NamedRun| named.path.starts_with(directory);
+    let is_exclusive = !directory.as_os_str().is_empty()
+        && side.iter().all(is_inside)
+        && names.iter().filter(|named| is_inside(named)).count() == side.len();
+    is_exclusive.then_some(directory)
 }
 
 /// Returns the reason why the mean of two builds' runs would be meaningless, if there is one.
@@ -233,17 +237,19 @@ fn labels(builds: &[Build]) -> Vec<String> {
         |build| shared_name(build, |record| Some(program_of(record))),
         |build| Some(build.label.clone()),
     ];
-    namings
-        .into_iter()
-        .filter_map(|naming| builds.iter().map(naming).collect::<Option<Vec<_>>>())
-        .find(|names| {
-            BTreeSet::from_iter(names.iter().filter(|name| !name.is_empty())).len() == builds.len()
-        })
-        .unwrap_or_else(|| {
-            (1..=builds.len())
-                .map(|number| number.to_string())
-                .collect()
-        })
+    for naming in namings {
+        let Some(names) = builds.iter().map(naming).collect::<Option<Vec<String>>>() else {
+            continue;
+        };
+        let distinct_names: BTreeSet<&String> =
+            names.iter().filter(|name| !name.is_empty()).collect();
+        if distinct_names.len() == builds.len() {
+            return names;
+        }
+    }
+    (1..=builds.len())
+        .map(|number| number.to_string())
+        .collect()
 }
 
 /// Returns the name of a side's runs, if they all have the same.

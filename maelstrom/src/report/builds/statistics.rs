@@ -33,12 +33,13 @@ impl Interval {
             return None;
         }
         let welch = Interval::welch(before, after);
-        let paired = is_paired.then(|| Interval::paired(before, after));
-        Some(
-            paired
-                .filter(|paired| paired.margin < welch.margin)
-                .unwrap_or(welch),
-        )
+        if is_paired {
+            let paired = Interval::paired(before, after);
+            if paired.margin < welch.margin {
+                return Some(paired);
+            }
+        }
+        Some(welch)
     }
 
     fn welch(before: &[f64], after: &[f64]) -> Interval {

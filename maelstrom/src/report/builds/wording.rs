@@ -11,6 +11,7 @@ use super::{BuildComparison, Selection};
 use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op, format_metric_value};
 use crate::session::changed_variables;
 use crate::stored::Status;
+use crate::suite::Suite;
 
 /// Request rates are mentioned if they differ by more than this factor, which is the threshold for messages.
 const NOTABLE_RATE_RATIO: f64 = 1.03;
@@ -19,9 +20,35 @@ const NOTABLE_RATE_RATIO: f64 = 1.03;
 const SHORT_LATENCY_MS: f64 = 20.0;
 
 impl Contrast<'_> {
-    /// Returns sentences for those of these that exist: the changes, the open metrics, the equal metrics, and each
-    /// build's problem. Metrics other than Fly.io's are mentioned only if they have changed.
+    /// Returns the answer in words: how the metrics have changed, and whether a build has failed or
+    /// missed a limit.
     pub fn answer(self, metrics: &[Metric]) -> String {
+        let mut sentences = self.metric_sentences(metrics);
+        if sentences.is_empty() {
+            sentences.push("too few runs passed to compare the metrics".to_owned());
+        } else if let Some(sentence) = self.rate_sentence() {
+            sentences.push(sentence);
+        }
+        for build in self.builds() {
+            let Some(problem) = build.problem() else {
+                continue;
+            };
+            let sentence = format!("{} {problem}", build.name());
+            if build.failure().is_some() {
+                sentences.insert(0, sentence);
+            } else {
+                sentences.push(sentence);
+            }
+        }
+        for sentence in &mut sentences {
+            sentence[..1].make_ascii_uppercase();
+        }
+        sentences.join(". ") + "."
+    }
+
+    /// Describes the changed metrics, the open metrics and the equal metrics. Metrics other than
+    /// Fly.io's are mentioned only if they have changed.
+    fn metric_sentences(self, metrics: &[Metric]) -> Vec<String> {
         let mut changed = Vec::new();
         let mut unsure = Vec::new();
         let mut same = Vec::new();
@@ -33,6 +60,7 @@ impl Contrast<'_> {
                 Trend::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
             }
         }
+        // Large differences come first.
         unsure.sort_by_key(|change| !change.is_large);
         let mut sentences = Vec::new();
         if !changed.is_empty() {
@@ -50,21 +78,7 @@ impl Contrast<'_> {
             let position = if leads { 0 } else { sentences.len() };
             sentences.insert(position, format!("the same {}", list(same)));
         }
-        if sentences.is_empty() {
-            sentences.push("too few runs passed to compare the metrics".to_owned());
-        } else {
-            sentences.extend(self.rate_sentence());
-        }
-        for build in self.builds() {
-            if let Some(problem) = build.problem() {
-                let position = build.failure().map_or(sentences.len(), |_| 0);
-                sentences.insert(position, format!("{} {problem}", build.name()));
-            }
-        }
-        for sentence in &mut sentences {
-            sentence[..1].make_ascii_uppercase();
-        }
-        sentences.join(". ") + "."
+        sentences
     }
 
     /// Describes open metrics that share a doubt. Only a large difference comes before the doubt.
@@ -114,10 +128,9 @@ impl Contrast<'_> {
     pub fn note_on_versions(self) -> Option<String> {
         let names = list(self.builds().map(Build::name));
         if !self.baseline.looks_like(self.build) {
-            let [before, after] = self
-                .builds()
-                .map(|build| build.record().program_stamp.as_deref());
-            let variables = changed_variables(before?, after?);
+            let before = self.baseline.record().program_stamp.as_deref()?;
+            let after = self.build.record().program_stamp.as_deref()?;
+            let variables = changed_variables(before, after);
             (!variables.is_empty())
                 .then(|| format!("The environment of {names} differs in {}.", list(variables)))
         } else if self.baseline.contradicts(self.build) {
@@ -169,7 +182,7 @@ pub(super) fn format_rate(rate: f64) -> String {
 /// Returns a phrase such as "10 % more messages and lower latency (median 259 → 210 ms, maximum 450 → 396 ms)".
 fn describe(changes: &[Change]) -> String {
     let is_one_latency_phrase = |a: &Change, b: &Change| {
-        (&a.metric, &b.metric) == (&Metric::Median, &Metric::Max) && a.direction() == b.direction()
+        a.metric == Metric::Median && b.metric == Metric::Max && a.direction() == b.direction()
     };
     list(
         changes
@@ -210,13 +223,25 @@ impl Change {
 
     /// Returns a phrase such as "12 % fewer messages" or "lower median latency (259 → 236 ms)".
     fn phrase(&self) -> String {
-        let things = [(Metric::MsgsPerOp, "messages"), (bytes_per_op(), "bytes")]
-            .into_iter()
-            .find(|(metric, _)| *metric == self.metric);
-        match things.zip(self.percent(self.difference)) {
-            Some(((_, things), percent @ ..0.0)) => format!("{:.0} % fewer {things}", -percent),
-            Some(((_, things), percent)) => format!("{percent:.0} % more {things}"),
-            None => format!("{} {} ({})", self.direction(), self.noun(), self.measured()),
+        let (Some(things), Some(percent)) = (self.counted_things(), self.percent(self.difference))
+        else {
+            return format!("{} {} ({})", self.direction(), self.noun(), self.measured());
+        };
+        if percent < 0.0 {
+            format!("{:.0} % fewer {things}", -percent)
+        } else {
+            format!("{percent:.0} % more {things}")
+        }
+    }
+
+    /// Returns what the metric counts per operation, if it is such a count.
+    fn counted_things(&self) -> Option<&'static str> {
+        if self.metric == Metric::MsgsPerOp {
+            Some("messages")
+        } else if self.metric == bytes_per_op() {
+            Some("bytes")
+        } else {
+            None
         }
     }
 
@@ -236,10 +261,10 @@ impl Change {
 
     /// Formats the size of an amount, as a percentage with this many decimals where that makes sense.
     fn amount(&self, amount: f64, decimals: usize) -> String {
+        if is_latency(&self.metric) && self.baseline < SHORT_LATENCY_MS {
+            return format!("{} ms", rounded(amount, 2));
+        }
         match self.percent(amount) {
-            _ if is_latency(&self.metric) && self.baseline < SHORT_LATENCY_MS => {
-                format!("{} ms", rounded(amount, 2))
-            }
             Some(percent) => format!("{percent:.decimals$} %"),
             None => format!("{amount:.2}"),
         }
@@ -284,29 +309,27 @@ impl Build {
 
     /// Says that the build failed, or which of Fly.io's limits it misses.
     pub(super) fn problem(&self) -> Option<String> {
-        let is_missed = |(metric, limit): &(&Metric, &f64)| {
-            self.counted_runs()
-                .filter_map(|run| run.value(metric))
-                .any(|value| !metric.is_within(value, **limit))
-        };
+        if let Some(failure) = self.failure() {
+            return Some(failure);
+        }
         let misses: Vec<String> = self
             .tags()
             .iter()
-            .filter_map(|tag| {
-                let names: Vec<&str> = tag
-                    .suite
-                    .limits
-                    .iter()
-                    .filter(is_missed)
-                    .map(|(it, _)| it.name())
-                    .collect();
-                (!names.is_empty())
-                    .then(|| format!("{} ({})", tag.suite.short_name(), names.join(", ")))
-            })
+            .filter_map(|tag| self.missed_limits(&tag.suite))
             .collect();
-        self.failure()
-            .or((!misses.is_empty())
-                .then(|| format!("misses Fly.io's limits for {}", list(misses))))
+        (!misses.is_empty()).then(|| format!("misses Fly.io's limits for {}", list(misses)))
+    }
+
+    /// Returns a phrase such as "3d (msgs/op)", if any counted run misses a limit of `suite`.
+    fn missed_limits(&self, suite: &Suite) -> Option<String> {
+        let mut names = Vec::new();
+        for (metric, &limit) in &suite.limits {
+            let mut values = self.counted_runs().filter_map(|run| run.value(metric));
+            if values.any(|value| !metric.is_within(value, limit)) {
+                names.push(metric.name());
+            }
+        }
+        (!names.is_empty()).then(|| format!("{} ({})", suite.short_name(), names.join(", ")))
     }
 
     /// Returns the result of the runs, for a table.
@@ -346,6 +369,24 @@ impl BuildComparison {
     /// Returns everything that qualifies the answer.
     pub(super) fn caveats(&self) -> Vec<String> {
         let mut caveats: Vec<String> = self.contrasts().flat_map(Contrast::caveats).collect();
+        caveats.extend(self.caveats_on_samples());
+        if let Some(caveat) = self.caveat_on_versions() {
+            caveats.push(caveat);
+        }
+        caveats.extend(self.caveats_on_single_runs());
+        let lacks_bytes = |build: &Build| build.values(&bytes_per_op()).len() < build.run_count();
+        if self.builds.iter().any(lacks_bytes) {
+            caveats.push(MISSING_BYTES_NOTE.to_owned());
+        }
+        caveats.extend(self.omissions.iter().cloned());
+        let mut seen = BTreeSet::new();
+        caveats.retain(|caveat| seen.insert(caveat.clone()));
+        caveats
+    }
+
+    /// Says which runs were left out, and whether the machine or the clients fell behind.
+    fn caveats_on_samples(&self) -> Vec<String> {
+        let mut caveats = Vec::new();
         let mut add_caveat = |text: &str, describe: &dyn Fn(&Build) -> Option<String>| {
             let details: Vec<String> = self
                 .builds
@@ -381,44 +422,50 @@ impl BuildComparison {
             let requested_rate = build.record().rate;
             Some(format!("{} of {requested_rate} ops/s", format_rate(rate)))
         });
+        caveats
+    }
+
+    /// Returns a caveat if Eddy cannot tell which runs belong to one build.
+    fn caveat_on_versions(&self) -> Option<String> {
         if self.selection == Selection::Sides {
-            let mixed = self.builds.iter().filter(|build| !build.is_uniform());
-            let labels = Vec::from_iter(mixed.map(|build| build.label.clone()));
-            if !labels.is_empty() {
-                caveats.push(format!(
-                    "The runs of {} are averaged because of --vs. Eddy cannot tell whether a side is \
-                     one build.",
-                    list(labels)
-                ));
+            let labels: Vec<String> = self
+                .builds
+                .iter()
+                .filter(|build| !build.is_uniform())
+                .map(|build| build.label.clone())
+                .collect();
+            if labels.is_empty() {
+                return None;
             }
-        } else if self.builds.len() > 1 && !self.builds.iter().all(Build::has_known_version) {
-            caveats.push(
-                "A run that Eddy did not start has no record of its program's version, so it counts as a build of its \
-                 own. One run can show a large change, but not a small one."
-                    .to_owned(),
-            );
+            return Some(format!(
+                "The runs of {} are averaged because of --vs. Eddy cannot tell whether a side is \
+                 one build.",
+                list(labels)
+            ));
         }
-        caveats.extend(self.builds.iter().filter_map(|build| {
-            let reason = build.runs.iter().find_map(|run| run.reason.as_ref())?;
-            Some(format!(
-                "A run of {} that is not counted: {reason}",
-                build.name()
-            ))
-        }));
-        caveats.extend(self.builds.iter().filter_map(|build| {
-            let aside = build.runs.iter().find_map(|run| run.aside.as_ref())?;
-            Some(format!("In a run of {}: {aside}", build.name()))
-        }));
-        if self
-            .builds
-            .iter()
-            .any(|build| build.values(&bytes_per_op()).len() < build.run_count())
-        {
-            caveats.push(MISSING_BYTES_NOTE.to_owned());
+        if self.builds.len() <= 1 || self.builds.iter().all(Build::has_known_version) {
+            return None;
         }
-        caveats.extend(self.omissions.iter().cloned());
-        let mut seen = BTreeSet::new();
-        caveats.retain(|caveat| seen.insert(caveat.clone()));
+        let caveat = "A run that Eddy did not start has no record of its program's version, so it \
+                      counts as a build of its own. One run can show a large change, but not a \
+                      small one.";
+        Some(caveat.to_owned())
+    }
+
+    /// Quotes the first reason for a failure in each build, and then the first aside in each.
+    fn caveats_on_single_runs(&self) -> Vec<String> {
+        let mut caveats = Vec::new();
+        for build in &self.builds {
+            if let Some(reason) = build.runs.iter().find_map(|run| run.reason.as_ref()) {
+                let name = build.name();
+                caveats.push(format!("A run of {name} that is not counted: {reason}"));
+            }
+        }
+        for build in &self.builds {
+            if let Some(aside) = build.runs.iter().find_map(|run| run.aside.as_ref()) {
+                caveats.push(format!("In a run of {}: {aside}", build.name()));
+            }
+        }
         caveats
     }
 }

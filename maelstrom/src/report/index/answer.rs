@@ -83,24 +83,24 @@ fn run_result(
     summary: &RunSummary<'_>,
     results: Option<&Results>,
 ) -> RunResult {
-    let (Some(results), None) = (results, summary.failure) else {
-        let result = summary
-            .failure
-            .map(RunResult::from_failure)
-            .unwrap_or_default();
-        return if summary.failure.is_some_and(is_fatal_to_all_runs) {
+    if let Some(failure) = summary.failure {
+        let result = RunResult::from_failure(failure);
+        return if is_fatal_to_all_runs(failure) {
             result.excuse(Ending::HarnessError)
         } else {
             result
         };
+    }
+    let Some(results) = results else {
+        return RunResult::default();
     };
     let edn = results.to_edn();
     // As on the console, Maelstrom's own verdict and metrics count for its runs.
-    let maelstrom_edn = directory
-        .file(NET_JOURNAL)
-        .is_dir()
-        .then(|| directory.results_edn())
-        .flatten();
+    let maelstrom_edn = if directory.file(NET_JOURNAL).is_dir() {
+        directory.results_edn()
+    } else {
+        None
+    };
     let metrics = Metrics::read(maelstrom_edn.as_ref().unwrap_or(&edn), summary.history);
     let counts_anomalies =
         results.verdict() == metrics.verdict || is_anomaly_missed(metrics.verdict, results);
@@ -128,16 +128,17 @@ fn outcome(result: &SuiteResult) -> String {
 fn render_test(result: &SuiteResult) -> Markup {
     let run = &result.runs[0];
     // The rest of the page explains a bug, so only the other reasons are given here.
-    let reasons = (result.is_correct() && run.metrics().is_some()).then(|| {
-        let reason = result.assessment().reason().map(str::to_owned);
-        reason
-            .into_iter()
-            .chain(result.missed_enforced_goals(&result.runs))
-    });
+    let mut reasons = Vec::new();
+    if result.is_correct() && run.metrics().is_some() {
+        if let Some(reason) = result.assessment().reason() {
+            reasons.push(reason.to_owned());
+        }
+        reasons.extend(result.missed_enforced_goals(&result.runs));
+    }
     html! {
         section.answer {
             h2 { (result.suite.name) " " (page::badge(&outcome(result))) }
-            @for reason in reasons.into_iter().flatten() { p { b { (reason) } } }
+            @for reason in reasons { p { b { (reason) } } }
             @if let Some(caveat) = result.handler_caveat() { p { b { (caveat) } } }
             @if let Some(caveat) = result.custom_options_caveat() { p { (caveat) } }
             @if let Some(metrics) = run.metrics() { (render_metrics(result, metrics)) }
