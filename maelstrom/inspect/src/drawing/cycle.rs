@@ -185,15 +185,17 @@ impl<'a> CycleLayout<'a> {
             transaction_name(next)
         );
         let closing_label = format!("but {order}: {reason}");
-        match (self.layout, next == 0) {
-            (Layout::Wide, false) => {
+        let closes_cycle = next == 0;
+        match self.layout {
+            Layout::Wide if !closes_cycle => {
                 let start = source.bottom_right.x + 2.0;
                 let end = target.top_left.x - 2.0;
                 pen.arrow_path(&[(start, source_y), (end, target_y)]);
                 pen.text("strong halo", ((start + end) / 2.0, 14.0), &order);
                 pen.text("small halo", ((start + end) / 2.0, 34.0), reason);
             }
-            (Layout::Wide, true) => {
+            // The closing arrow runs back below the row of cards.
+            Layout::Wide => {
                 let start = (source.top_left.x + source.bottom_right.x) / 2.0;
                 let end = (target.top_left.x + target.bottom_right.x) / 2.0;
                 let y = self.bottom() + 34.0;
@@ -209,7 +211,7 @@ impl<'a> CycleLayout<'a> {
                     &closing_label,
                 );
             }
-            (Layout::Narrow, false) => {
+            Layout::Narrow if !closes_cycle => {
                 let x = source.top_left.x + 30.0;
                 let start = source.bottom_right.y + 2.0;
                 let end = target.top_left.y - 2.0;
@@ -218,7 +220,8 @@ impl<'a> CycleLayout<'a> {
                 pen.text("strong start", (x + 18.0, middle - 10.0), &order);
                 pen.text("small start", (x + 18.0, middle + 9.0), reason);
             }
-            (Layout::Narrow, true) => {
+            // The closing arrow runs back to the right of the column of cards.
+            Layout::Narrow => {
                 let card_right = source.bottom_right.x + 2.0;
                 let x = 346.0;
                 pen.arrow_path(&[

@@ -165,98 +165,54 @@ impl Frontier {
         panel_top(self.panels.len())
     }
 
-    fn draw_panel(&self, svg: &mut Svg, panel: usize) {
-        let top = panel_top(panel);
-        let bottom = top + PANEL_HEIGHT;
-        let left = MARGIN + AXIS_WIDTH;
-        let right = WIDTH - MARGIN;
+    /// Lays out a panel so that its axes cover all points and limits.
+    fn lay_out_panel(&self, index: usize) -> Panel {
+        let top = panel_top(index);
+        let frame = Rect {
+            left: MARGIN + AXIS_WIDTH,
+            top,
+            right: WIDTH - MARGIN,
+            bottom: top + PANEL_HEIGHT,
+        };
         let bounds = |span: Span| [span.low, span.high];
-        let points = &self.points;
-        let limits = &self.limits;
-        let xs = points
+        let xs = self
+            .points
             .iter()
             .flat_map(|point| bounds(point.msgs_per_op))
-            .chain(limits.iter().map(|limit| limit.msgs_per_op));
-        let ys = points
+            .chain(self.limits.iter().map(|limit| limit.msgs_per_op));
+        let ys = self
+            .points
             .iter()
-            .flat_map(|point| bounds(point.latencies[panel]))
-            .chain(limits.iter().map(|limit| limit.latencies[panel]));
-        let x_axis = Axis::covering(xs, left, right);
-        let y_axis = Axis::covering(ys, bottom, top);
-
-        svg.text("heading", (MARGIN, top - 14.0), &self.panels[panel]);
-        let caption = "messages per operation";
-        svg.text(
-            "heading mid",
-            ((left + right) / 2.0, bottom + 36.0),
-            caption,
-        );
-        for tick in x_axis.ticks() {
-            let position = x_axis.position(tick);
-            svg.line("grid", (position, top), (position, bottom));
-            svg.text("mid", (position, bottom + 16.0), &rounded(tick, 4));
+            .flat_map(|point| bounds(point.latencies[index]))
+            .chain(self.limits.iter().map(|limit| limit.latencies[index]));
+        Panel {
+            index,
+            frame,
+            x_axis: Axis::covering(xs, frame.left, frame.right),
+            y_axis: Axis::covering(ys, frame.bottom, frame.top),
         }
-        for tick in y_axis.ticks() {
-            let position = y_axis.position(tick);
-            svg.line("grid", (left, position), (right, position));
-            svg.text("end", (left - 6.0, position + 4.0), &rounded(tick, 4));
-        }
+    }
 
+    fn draw_panel(&self, svg: &mut Svg, index: usize) {
+        let panel = self.lay_out_panel(index);
+        panel.draw_axes(svg, &self.panels[index]);
         let mut placer = LabelPlacer {
-            frame: Rect::from_corners((left, top), (right + MARGIN, bottom)),
+            frame: Rect {
+                right: panel.frame.right + MARGIN,
+                ..panel.frame
+            },
             occupied_areas: Vec::new(),
             points: Vec::new(),
         };
-        for limit in limits {
-            let corner = (
-                x_axis.position(limit.msgs_per_op),
-                y_axis.position(limit.latencies[panel]),
-            );
-            svg.rect("limit", (left, bottom), corner).empty();
-            // The top and right edges of the box would strike a label out.
-            placer.occupied_areas.extend([
-                Rect::from_corners((left, corner.1 - 0.5), (corner.0, corner.1 + 0.5)),
-                Rect::from_corners((corner.0 - 0.5, corner.1), (corner.0 + 0.5, bottom)),
-            ]);
-            // Many points lie near the top right corner of the box, so the limit's label goes at the top left.
-            let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
-            svg.text("limit", (area.left, area.baseline()), &limit.name);
-            placer.occupied_areas.push(area);
+        for limit in &self.limits {
+            panel.draw_limit(svg, &mut placer, limit);
         }
-        let center = |point: &Point| {
-            let latency = point.latencies[panel];
-            (
-                x_axis.position(point.msgs_per_op.median),
-                y_axis.position(latency.median),
-            )
-        };
-        for point in points {
-            let position = center(point);
-            let class = point.kind.class();
-            let [low_x, high_x] = bounds(point.msgs_per_op).map(|value| x_axis.position(value));
-            let [low_y, high_y] =
-                bounds(point.latencies[panel]).map(|value| y_axis.position(value));
-            svg.line(
-                &format!("range {class}"),
-                (low_x, position.1),
-                (high_x, position.1),
-            );
-            svg.line(
-                &format!("range {class}"),
-                (position.0, low_y),
-                (position.0, high_y),
-            );
-            draw_marker(svg, point.kind, point.is_correct, position);
-            let marker_area = Rect::from_corners(
-                (position.0 - 5.0, position.1 - 5.0),
-                (position.0 + 5.0, position.1 + 5.0),
-            );
-            placer.occupied_areas.push(marker_area);
-            placer.points.push(position);
+        for point in &self.points {
+            panel.draw_point(svg, &mut placer, point);
         }
         for kind in Kind::ALL {
-            for point in points.iter().filter(|point| point.kind == kind) {
-                placer.draw(svg, &point.name, kind.class(), center(point));
+            for point in self.points.iter().filter(|point| point.kind == kind) {
+                placer.draw(svg, &point.name, kind.class(), panel.center(point));
             }
         }
     }
@@ -277,6 +233,77 @@ impl Frontier {
         }
         let hint = "lower and further left is better";
         svg.text("end", (WIDTH - MARGIN, y + 4.0), hint);
+    }
+}
+
+/// The position and the axes of one panel.
+struct Panel {
+    /// The index of the panel's entry in the `latencies` of a point or a limit.
+    index: usize,
+    frame: Rect,
+    x_axis: Axis,
+    y_axis: Axis,
+}
+
+impl Panel {
+    fn draw_axes(&self, svg: &mut Svg, heading: &str) {
+        let Rect {
+            left,
+            top,
+            right,
+            bottom,
+        } = self.frame;
+        svg.text("heading", (MARGIN, top - 14.0), heading);
+        let caption_position = ((left + right) / 2.0, bottom + 36.0);
+        svg.text("heading mid", caption_position, "messages per operation");
+        for tick in self.x_axis.ticks() {
+            let x = self.x_axis.position(tick);
+            svg.line("grid", (x, top), (x, bottom));
+            svg.text("mid", (x, bottom + 16.0), &rounded(tick, 4));
+        }
+        for tick in self.y_axis.ticks() {
+            let y = self.y_axis.position(tick);
+            svg.line("grid", (left, y), (right, y));
+            svg.text("end", (left - 6.0, y + 4.0), &rounded(tick, 4));
+        }
+    }
+
+    /// Draws the box and the label of a limit, and keeps other labels away from them.
+    fn draw_limit(&self, svg: &mut Svg, placer: &mut LabelPlacer, limit: &Limit) {
+        let Rect { left, bottom, .. } = self.frame;
+        let right = self.x_axis.position(limit.msgs_per_op);
+        let top = self.y_axis.position(limit.latencies[self.index]);
+        svg.rect("limit", (left, bottom), (right, top)).empty();
+        // The top and right edges of the box would strike a label out.
+        placer.occupied_areas.extend([
+            Rect::from_corners((left, top - 0.5), (right, top + 0.5)),
+            Rect::from_corners((right - 0.5, top), (right + 0.5, bottom)),
+        ]);
+        // Many points lie near the top right corner of the box, so the label goes at the top left.
+        let area = Rect::text_bounds(&limit.name, (left + 4.0, top - 3.0), (1.0, -1.0));
+        svg.text("limit", (area.left, area.baseline()), &limit.name);
+        placer.occupied_areas.push(area);
+    }
+
+    /// Draws the marker and the ranges of a point, and keeps labels away from the marker.
+    fn draw_point(&self, svg: &mut Svg, placer: &mut LabelPlacer, point: &Point) {
+        let (x, y) = self.center(point);
+        let class = format!("range {}", point.kind.class());
+        let (low_x, high_x) = self.x_axis.range(point.msgs_per_op);
+        let (low_y, high_y) = self.y_axis.range(point.latencies[self.index]);
+        svg.line(&class, (low_x, y), (high_x, y));
+        svg.line(&class, (x, low_y), (x, high_y));
+        draw_marker(svg, point.kind, point.is_correct, (x, y));
+        let marker_area = Rect::from_corners((x - 5.0, y - 5.0), (x + 5.0, y + 5.0));
+        placer.occupied_areas.push(marker_area);
+        placer.points.push((x, y));
+    }
+
+    fn center(&self, point: &Point) -> (f64, f64) {
+        (
+            self.x_axis.position(point.msgs_per_op.median),
+            self.y_axis.position(point.latencies[self.index].median),
+        )
     }
 }
 
@@ -307,8 +334,10 @@ struct Axis {
     is_logarithmic: bool,
     low: f64,
     high: f64,
-    /// The pixel positions of `low` and `high`.
-    pixels: (f64, f64),
+    /// The pixel position of `low`.
+    start_px: f64,
+    /// The pixel position of `high`.
+    end_px: f64,
 }
 
 impl Axis {
@@ -329,7 +358,8 @@ impl Axis {
             is_logarithmic,
             low,
             high,
-            pixels: (start_px, end_px),
+            start_px,
+            end_px,
         }
     }
 
@@ -343,7 +373,12 @@ impl Axis {
             }
         };
         let fraction = (scaled(value) - scaled(self.low)) / (scaled(self.high) - scaled(self.low));
-        self.pixels.0 + fraction * (self.pixels.1 - self.pixels.0)
+        self.start_px + fraction * (self.end_px - self.start_px)
+    }
+
+    /// Returns the pixel positions of a span's minimum and maximum.
+    fn range(&self, span: Span) -> (f64, f64) {
+        (self.position(span.low), self.position(span.high))
     }
 
     fn ticks(&self) -> Vec<f64> {
@@ -435,53 +470,101 @@ impl LabelPlacer {
         (-1.0, 1.0),
     ];
 
+    /// Draws the label of the marker at `point`.
     fn draw(&mut self, svg: &mut Svg, text: &str, class: &str, point: (f64, f64)) {
-        let anchor = |distance: f64, (dx, dy): (f64, f64)| {
-            (point.0 + dx * distance, point.1 + dy * distance)
+        let is_crowded = self
+            .other_points(point)
+            .any(|other| gap(other, point) < CROWDED_DISTANCE);
+        // Only the longer distances get a leader line.
+        let distances = if is_crowded {
+            &LABEL_DISTANCES[1..]
+        } else {
+            &LABEL_DISTANCES[..]
         };
-        let area =
-            |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
-        let obscured_pixel_count = |&(distance, direction): &(f64, (f64, f64))| {
-            let area = area(distance, direction);
-            // `area.overlap(area)` is the size of the whole label, in square pixels.
-            let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
-            let overlapping_pixels: f64 = self
-                .occupied_areas
-                .iter()
-                .map(|&other| area.overlap(other))
-                .sum();
-            (pixels_outside_frame + overlapping_pixels).round() as u64
-        };
-        let gap = |a: (f64, f64), b: (f64, f64)| (a.0 - b.0).hypot(a.1 - b.1);
-        let other_points = || self.points.iter().filter(|&&other| other != point);
-        let is_crowded = other_points().any(|&other| gap(other, point) < CROWDED_DISTANCE);
-        let is_misleading = |&(distance, direction): &(f64, (f64, f64))| {
-            let anchor = anchor(distance, direction);
-            let area = area(distance, direction);
-            other_points().any(|&other| {
-                gap(other, anchor) < gap(point, anchor)
-                    || gap(other, area.closest_to(other)) <= LABEL_DISTANCES[0]
+        // Among the places that hide the least, take the first that is not misleading.
+        let place = distances
+            .iter()
+            .flat_map(|&distance| {
+                LabelPlacer::DIRECTIONS
+                    .map(|direction| LabelPlace::new(text, point, distance, direction))
             })
-        };
-        let (distance, direction) = LABEL_DISTANCES
-            .into_iter()
-            .skip(usize::from(is_crowded))
-            .flat_map(|distance| LabelPlacer::DIRECTIONS.map(|direction| (distance, direction)))
-            .min_by_key(|place| (obscured_pixel_count(place), is_misleading(place)))
+            .min_by_key(|place| {
+                (
+                    self.obscured_pixels(place.area),
+                    self.is_misleading(place, point),
+                )
+            })
             .expect("there are places to try");
-        let anchor = anchor(distance, direction);
-        let area = area(distance, direction);
-        if distance > LABEL_DISTANCES[0] {
-            svg.line(&format!("leader {class}"), point, anchor);
+        if place.distance > LABEL_DISTANCES[0] {
+            svg.line(&format!("leader {class}"), point, place.anchor);
         }
-        let alignment = ["end ", "mid ", ""][(direction.0 + 1.0) as usize];
-        svg.text(
-            &format!("{alignment}{class}"),
-            (anchor.0, area.baseline()),
-            text,
-        );
-        self.occupied_areas.push(area);
+        let (x, _) = place.anchor;
+        let class = format!("{}{class}", place.alignment);
+        svg.text(&class, (x, place.area.baseline()), text);
+        self.occupied_areas.push(place.area);
     }
+
+    fn other_points(&self, point: (f64, f64)) -> impl Iterator<Item = (f64, f64)> {
+        self.points
+            .iter()
+            .copied()
+            .filter(move |&other| other != point)
+    }
+
+    /// Returns how many square pixels of `area` are outside the frame or already occupied.
+    fn obscured_pixels(&self, area: Rect) -> u64 {
+        let all_pixels = area.overlap(area);
+        let pixels_outside_frame = all_pixels - area.overlap(self.frame);
+        let overlapping_pixels: f64 = self
+            .occupied_areas
+            .iter()
+            .map(|&other| area.overlap(other))
+            .sum();
+        (pixels_outside_frame + overlapping_pixels).round() as u64
+    }
+
+    /// Returns whether a label at `place` would seem to belong to a marker other than `point`.
+    fn is_misleading(&self, place: &LabelPlace, point: (f64, f64)) -> bool {
+        self.other_points(point).any(|other| {
+            let is_closer = gap(other, place.anchor) < gap(point, place.anchor);
+            let is_adjacent = gap(other, place.area.closest_to(other)) <= LABEL_DISTANCES[0];
+            is_closer || is_adjacent
+        })
+    }
+}
+
+/// A possible position of a label.
+struct LabelPlace {
+    distance: f64,
+    /// The point at which the text is anchored, and at which a leader line ends.
+    anchor: (f64, f64),
+    area: Rect,
+    /// The CSS class that aligns the text to the anchor, with a trailing space. It may be empty.
+    alignment: &'static str,
+}
+
+impl LabelPlace {
+    fn new(text: &str, (x, y): (f64, f64), distance: f64, (dx, dy): (f64, f64)) -> LabelPlace {
+        let anchor = (x + dx * distance, y + dy * distance);
+        let alignment = if dx < 0.0 {
+            "end "
+        } else if dx > 0.0 {
+            ""
+        } else {
+            "mid "
+        };
+        LabelPlace {
+            distance,
+            anchor,
+            area: Rect::text_bounds(text, anchor, (dx, dy)),
+            alignment,
+        }
+    }
+}
+
+/// Returns the distance between two points.
+fn gap((x1, y1): (f64, f64), (x2, y2): (f64, f64)) -> f64 {
+    (x1 - x2).hypot(y1 - y2)
 }
 
 #[cfg(test)]

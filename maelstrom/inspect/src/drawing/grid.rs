@@ -12,12 +12,7 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     // `cells_x` is the x coordinate of the cells' left edge. The wide layout puts each row's name to the left of the
     // cells. The narrow layout puts the name above the cells.
     let cells_x = layout.wide_or_narrow(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
-    let cells = grid.rows.iter().flat_map(|row| &row.cells);
-    let texts = cells.map(|cell| &cell.text);
-    let text_widths = texts
-        .chain(&grid.columns)
-        .map(|text| text_width(text, 17.0));
-    let min_column_width = text_widths.fold(0.0, f64::max) + 20.0;
+    let min_column_width = widest_text(grid) + 20.0;
     let column_count = grid.columns.len().max(1) as f64;
     let column_width = match layout {
         Layout::Wide => ((1200.0 - cells_x) / column_count).clamp(min_column_width, 120.0),
@@ -48,30 +43,42 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
                 };
                 for (column_index, cell) in grid_row.cells.iter().enumerate() {
                     let center = Point::new(column_x(column_index), center_y);
-                    let [top_left, bottom_right] = [-1.0, 1.0].map(|sign| {
-                        Point::new(
-                            center.x + sign * (column_width / 2.0 - 3.0),
-                            center.y + sign * 17.0,
-                        )
-                    });
-                    // A cell's *tone* says what the cell means, for example that its value is wrong. The tone
-                    // determines the CSS class.
-                    let class = match (cell.text.is_empty(), cell.tone) {
-                        (true, _) => "cell",
-                        (false, Tone::Established) => "cell cell-holds",
-                        (false, Tone::Wrong) => "cell cell-wrong",
-                        (false, Tone::Missing) => "cell cell-missing",
-                        (false, _) => "cell cell-plain",
-                    };
-                    pen.rect(class, top_left, bottom_right, 5.0);
-                    // Append `-text` to each class name. For example, `cell cell-wrong` becomes
-                    // `cell-text cell-wrong-text`.
-                    let class = format!("{}-text", class.replace(' ', "-text "));
-                    pen.text(&class, center, &cell.text);
+                    draw_cell(pen, &cell.text, cell.tone, center, column_width);
                 }
             });
         }
     })
+}
+
+/// Returns the width of the widest text in any cell or column heading, in pixels.
+fn widest_text(grid: &Grid) -> f64 {
+    grid.rows
+        .iter()
+        .flat_map(|row| &row.cells)
+        .map(|cell| &cell.text)
+        .chain(&grid.columns)
+        .map(|text| text_width(text, 17.0))
+        .fold(0.0, f64::max)
+}
+
+/// Draws a cell. Its *tone* says what the cell means, for example that its value is wrong.
+fn draw_cell(pen: &mut Pen<'_>, text: &str, tone: Tone, center: Point, column_width: f64) {
+    let (box_class, text_class) = if text.is_empty() {
+        ("cell", "cell-text")
+    } else {
+        match tone {
+            Tone::Established => ("cell cell-holds", "cell-text cell-holds-text"),
+            Tone::Wrong => ("cell cell-wrong", "cell-text cell-wrong-text"),
+            Tone::Missing => ("cell cell-missing", "cell-text cell-missing-text"),
+            Tone::Plain | Tone::Past => ("cell cell-plain", "cell-text cell-plain-text"),
+        }
+    };
+    let half_width = column_width / 2.0 - 3.0;
+    let half_height = 17.0;
+    let top_left = (center.x - half_width, center.y - half_height);
+    let bottom_right = (center.x + half_width, center.y + half_height);
+    pen.rect(box_class, top_left, bottom_right, 5.0);
+    pen.text(text_class, center, text);
 }
 
 fn draw_row_name(pen: &mut Pen<'_>, name: &str, cells_x: f64, y: f64, layout: Layout) {

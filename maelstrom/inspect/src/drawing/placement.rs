@@ -30,6 +30,16 @@ pub(super) struct PlacedMark<'a> {
     pub end_column: Option<usize>,
 }
 
+/// The start or the end of a mark. Boundaries sort by their fields, in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Boundary {
+    time: Duration,
+    /// The index of the event that the mark illustrates, which breaks ties between equal times.
+    event: usize,
+    is_end: bool,
+    mark_index: usize,
+}
+
 /// A timeline with the positions of its lanes, columns and marks.
 pub(super) struct Placement<'a> {
     pub timeline: &'a Timeline,
@@ -86,22 +96,43 @@ impl<'a> Placement<'a> {
         )
     }
 
-    /// Assigns the start and end of each mark to a column.
-    fn assign_columns(&mut self) {
-        // Each boundary is the start or the end of a mark: `(time, event index, is_end, mark index)`. Every mark
-        // illustrates an event, and the index of that event breaks ties between equal times.
+    /// Returns the start and the end of each mark, in time order.
+    fn boundaries(&self) -> Vec<Boundary> {
         let mut boundaries = Vec::new();
-        for (index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
-            boundaries.push((mark.from, mark.event, false, index));
-            boundaries.extend(mark.to.map(|to| (to, mark.event, true, index)));
+        for (mark_index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
+            boundaries.push(Boundary {
+                time: mark.from,
+                event: mark.event,
+                is_end: false,
+                mark_index,
+            });
+            if let Some(time) = mark.to {
+                boundaries.push(Boundary {
+                    time,
+                    event: mark.event,
+                    is_end: true,
+                    mark_index,
+                });
+            }
         }
         boundaries.sort();
+        boundaries
+    }
+
+    /// Assigns the start and end of each mark to a column.
+    fn assign_columns(&mut self) {
         // The lanes that already have an operation in the current column.
         let mut occupied_lanes: Vec<usize> = Vec::new();
-        for (time, _, is_end, index) in boundaries {
+        for Boundary {
+            time,
+            is_end,
+            mark_index,
+            ..
+        } in self.boundaries()
+        {
             let PlacedMark {
                 mark, start_column, ..
-            } = self.marks[index];
+            } = self.marks[mark_index];
             let is_operation = mark.shape == Shape::Operation;
             let was_sent_in_this_column = is_end
                 && mark.shape == Shape::Message
@@ -120,9 +151,9 @@ impl<'a> Placement<'a> {
             }
             let column = self.column_times.len() - 1;
             if is_end {
-                self.marks[index].end_column = Some(column);
+                self.marks[mark_index].end_column = Some(column);
             } else {
-                self.marks[index].start_column = column;
+                self.marks[mark_index].start_column = column;
             }
         }
     }
@@ -137,6 +168,12 @@ impl<'a> Placement<'a> {
             .windows(2)
             .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair))
             .collect();
+        let content_end = self.pack_columns(&gap_weights);
+        self.spread_columns(&gap_weights, content_end);
+    }
+
+    /// Places each column as early as its marks allow. Returns the position where the content ends.
+    fn pack_columns(&mut self, gap_weights: &[f64]) -> f64 {
         let name_extent = |name: &String| {
             self.layout
                 .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)
@@ -150,52 +187,56 @@ impl<'a> Placement<'a> {
             .fold(self.layout.wide_or_narrow(54.0, 30.0), f64::max);
         position += self.layout.wide_or_narrow(64.0, 48.0);
         for column in 0..self.column_times.len() {
-            position += column.checked_sub(1).map_or(0.0, |previous| {
-                self.layout.wide_or_narrow(22.0, 18.0) * gap_weights[previous]
-            });
+            if column > 0 {
+                position += self.layout.wide_or_narrow(22.0, 18.0) * gap_weights[column - 1];
+            }
+            position = self.first_free_position(column, position, &free_space_starts);
             for PlacedMark {
-                mark,
-                start_column,
-                end_column,
+                mark, start_column, ..
             } in &self.marks
             {
-                match mark.shape {
-                    Shape::Operation if *start_column == column => {
-                        position = position
-                            .max(free_space_starts[mark.lanes[0]] + self.half_length(mark) + 12.0);
-                    }
-                    Shape::Message if *end_column == Some(column) => {
-                        position =
-                            position.max(self.column_positions[*start_column] + MIN_MESSAGE_LENGTH);
-                    }
-                    _ => {}
-                }
-            }
-            for PlacedMark { mark, .. } in self
-                .marks
-                .iter()
-                .filter(|placed_mark| placed_mark.start_column == column)
-            {
-                if mark.shape == Shape::Operation {
+                if *start_column == column && mark.shape == Shape::Operation {
                     free_space_starts[mark.lanes[0]] = position + self.half_length(mark);
                 }
             }
             self.column_positions.push(position);
         }
-        let content_end = free_space_starts.into_iter().fold(position, f64::max)
-            + self.layout.wide_or_narrow(34.0, 22.0);
-        let spare_width = (self.layout.wide_or_narrow(1200.0, 0.0) - content_end).max(0.0);
-        let total_weight: f64 = gap_weights.iter().sum::<f64>().max(1.0);
+        free_space_starts.into_iter().fold(position, f64::max)
+            + self.layout.wide_or_narrow(34.0, 22.0)
+    }
+
+    /// Returns the first position from `earliest` on that leaves room for the operations that start
+    /// in `column` and for the messages that end there.
+    fn first_free_position(&self, column: usize, earliest: f64, free_space_starts: &[f64]) -> f64 {
+        let mut position = earliest;
+        for placed in &self.marks {
+            let mark = placed.mark;
+            let required = match mark.shape {
+                Shape::Operation if placed.start_column == column => {
+                    free_space_starts[mark.lanes[0]] + self.half_length(mark) + 12.0
+                }
+                Shape::Message if placed.end_column == Some(column) => {
+                    self.column_positions[placed.start_column] + MIN_MESSAGE_LENGTH
+                }
+                _ => continue,
+            };
+            position = position.max(required);
+        }
+        position
+    }
+
+    /// Widens the gaps in proportion to their weights until the lanes fill the page.
+    fn spread_columns(&mut self, gap_weights: &[f64], content_end: f64) {
+        let min_end = self.layout.wide_or_narrow(1200.0, 0.0);
+        let spare_width = (min_end - content_end).max(0.0);
+        let total_weight = gap_weights.iter().sum::<f64>().max(1.0);
         let mut shift = 0.0;
-        for (position, weight) in self
-            .column_positions
-            .iter_mut()
-            .zip([0.0].iter().chain(&gap_weights))
-        {
+        // The first column has no gap before it, so it stays in place.
+        for (position, weight) in self.column_positions.iter_mut().skip(1).zip(gap_weights) {
             shift += spare_width * weight / total_weight;
             *position += shift;
         }
-        self.end = (content_end + shift).max(self.layout.wide_or_narrow(1200.0, 0.0));
+        self.end = (content_end + shift).max(min_end);
     }
 
     /// Returns half the length of an operation along the time axis.

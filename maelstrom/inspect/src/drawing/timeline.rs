@@ -17,38 +17,51 @@ use super::space_time::{OnLane, cross};
 pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
     let placement = Placement::new(timeline, layout);
     pen::draw(placement.size(), title, layout, |pen| {
-        for layer in 0..4 {
-            let marks = placement.marks.iter();
-            for placed_mark in marks.filter(|placed_mark| layer_of(placed_mark.mark.shape) == layer)
-            {
-                let Mark { event, tone, .. } = *placed_mark.mark;
-                pen.event_group(event, tone, |pen| placement.draw_mark(pen, placed_mark));
-            }
-            match layer {
-                0 => placement.draw_lanes(pen),
-                2 => placement.draw_contradiction(pen),
-                _ => {}
-            }
-        }
+        // Later shapes are drawn on top of earlier ones.
+        placement.draw_layer(pen, Layer::Faults);
+        placement.draw_lanes(pen);
+        placement.draw_layer(pen, Layer::States);
+        placement.draw_layer(pen, Layer::Messages);
+        placement.draw_contradiction(pen);
+        placement.draw_layer(pen, Layer::Operations);
     })
 }
 
-/// Returns a shape's z-order. Higher layers are drawn on top.
-fn layer_of(shape: Shape) -> usize {
+/// A group of marks that are drawn at the same depth.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Layer {
+    Faults,
+    States,
+    Messages,
+    Operations,
+}
+
+fn layer_of(shape: Shape) -> Layer {
     match shape {
         // A `Band` shows a fault of the whole network, and a `Cut` shows a fault of one node or one link.
-        Shape::Band | Shape::Cut => 0,
+        Shape::Band | Shape::Cut => Layer::Faults,
         // A `Span` is a bar that shows how long a node was in some state.
-        Shape::Span => 1,
-        Shape::Message | Shape::Note => 2,
-        Shape::Operation => 3,
+        Shape::Span => Layer::States,
+        Shape::Message | Shape::Note => Layer::Messages,
+        Shape::Operation => Layer::Operations,
     }
 }
 
 impl Placement<'_> {
+    fn draw_layer(&self, pen: &mut Pen<'_>, layer: Layer) {
+        for placed_mark in &self.marks {
+            let Mark {
+                shape, event, tone, ..
+            } = *placed_mark.mark;
+            if layer_of(shape) == layer {
+                pen.event_group(event, tone, |pen| self.draw_mark(pen, placed_mark));
+            }
+        }
+    }
+
     /// Draws the lanes, their names and the time labels.
     fn draw_lanes(&self, pen: &mut Pen<'_>) {
-        let height = self.size().1;
+        let (_, height) = self.size();
         let lanes = &self.timeline.lanes;
         let mut last_label_position = f64::MIN;
         let mut last_label = String::new();
@@ -91,10 +104,9 @@ impl Placement<'_> {
         let [from_lane, to_lane] = mark.lanes;
         let start = self.column_positions[placed_mark.start_column];
         let end = self.position_or_end(placed_mark.end_column);
-        let point_on_lane = |along: f64, across: f64| self.point(along, from_lane, across);
         let on_lane = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
-            Shape::Operation => self.draw_operation(pen, mark, point_on_lane(start, 0.0)),
+            Shape::Operation => self.draw_operation(pen, mark, self.point(start, from_lane, 0.0)),
             Shape::Message if placed_mark.end_column.is_some() => {
                 let ends = [on_lane(from_lane, start), on_lane(to_lane, end)];
                 self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
@@ -124,31 +136,31 @@ impl Placement<'_> {
                     .bar(pen.svg, "span", from_lane, start..end, width);
                 self.draw_span_label(pen, mark, start, end);
             }
-            // A `Note` says that an expected event did not happen. It is drawn next to the lane.
-            Shape::Note if self.layout == Layout::Wide => {
-                let (class, label_offset) =
-                    if text_width(&mark.label, 17.0) < self.end - start - 20.0 {
-                        ("note-text start halo", 8.0)
-                    } else {
-                        ("note-text end halo", -8.0)
-                    };
-                pen.line(
-                    "note",
-                    point_on_lane(start, 14.0),
-                    point_on_lane(start, 40.0),
-                );
-                pen.text(
-                    class,
-                    point_on_lane(start + label_offset, 40.0),
-                    &mark.label,
-                );
-            }
-            Shape::Note => {
-                let label_point = (self.size().0 - 8.0, start + 14.0);
-                pen.text("note-text end halo", label_point, &mark.label);
-            }
+            Shape::Note => self.draw_note(pen, mark, start),
             Shape::Band | Shape::Cut => self.draw_band(pen, mark, [start, end]),
         }
+    }
+
+    /// Draws a note, which says that an expected event did not happen, next to its lane.
+    fn draw_note(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64) {
+        if self.layout == Layout::Narrow {
+            let (width, _) = self.size();
+            pen.text(
+                "note-text end halo",
+                (width - 8.0, start + 14.0),
+                &mark.label,
+            );
+            return;
+        }
+        let fits_after_start = text_width(&mark.label, 17.0) < self.end - start - 20.0;
+        let (class, label_offset) = if fits_after_start {
+            ("note-text start halo", 8.0)
+        } else {
+            ("note-text end halo", -8.0)
+        };
+        let point = |along: f64, across: f64| self.point(along, mark.lanes[0], across);
+        pen.line("note", point(start, 14.0), point(start, 40.0));
+        pen.text(class, point(start + label_offset, 40.0), &mark.label);
     }
 
     /// Draws an operation as a pill-shaped label. Its annotations (`mark.beside`) go above the pill, or below the pill
@@ -160,8 +172,9 @@ impl Placement<'_> {
         let separate_lines = mark.beside.clone();
         let texts = self.layout.wide_or_narrow(single_line, separate_lines);
         let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
+        let (_, pill_height) = pen.pill_size(&lines);
         for (index, text) in texts.iter().enumerate() {
-            let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * index as f64;
+            let distance = pill_height / 2.0 + 10.0 + 14.0 * index as f64;
             pen.text(
                 "small halo",
                 Point::new(center.x, center.y + side * distance),
@@ -210,7 +223,8 @@ impl Placement<'_> {
     /// lanes.
     fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
         // For a partition, these lanes are the two ends of a blocked link. For any other fault, they are the same lane.
-        let ([sender_lane, receiver_lane], margin) = (mark.lanes, self.lanes.pitch * 0.45);
+        let [sender_lane, receiver_lane] = mark.lanes;
+        let margin = self.lanes.pitch * 0.45;
         let [first_lane, last_lane] = if sender_lane == receiver_lane && mark.shape == Shape::Cut {
             [sender_lane, sender_lane]
         } else {

@@ -22,6 +22,9 @@ const MAX_VALUE_CHARS: usize = 160;
 /// may be a long list, and users need to search that list for the element that matters.
 const MAX_EVIDENCE_CHARS: usize = 20_000;
 
+/// The entry of a numeric column whose value is unknown or does not exist.
+const ABSENT: i64 = -1;
+
 /// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
@@ -32,36 +35,65 @@ pub struct MessageColumns<'a> {
     pub invocations: Vec<usize>,
 }
 
+impl MessageColumns<'_> {
+    /// Returns the row of `OperationColumns` that holds the operation that caused a message.
+    fn operation_row(&self, message: &MessageRow) -> i64 {
+        message
+            .operation
+            .and_then(|index| self.invocations.binary_search(&index).ok())
+            .map_or(ABSENT, |row| row as i64)
+    }
+}
+
 impl Serialize for MessageColumns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let rows = || self.rows.iter();
-        let all_fate_names = fate_names();
-        let fate_index = |row: &MessageRow| {
-            let name = row.fate.map_or("unknown", Fate::name);
-            all_fate_names
-                .iter()
-                .position(|candidate| *candidate == name)
-                .unwrap_or(0)
-        };
-        // Each message's time in flight, in microseconds, or -1 if it is unknown.
-        let durations =
-            rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
-        // The operation that caused each message, as a row of `OperationColumns`, or -1 if it is unknown.
-        let operation_rows = rows()
-            .map(|row| self.invocations.binary_search(&row.operation?).ok())
-            .map(|row| row.map_or(-1, |row| row as i64));
+        let fate_names = fate_names();
         let mut columns = serializer.serialize_map(None)?;
-        columns.serialize_entry("id", &Column(delta_encode(rows().map(|row| row.id as i64))))?;
-        columns.serialize_entry("t", &Column(delta_encode(rows().map(|row| row.sent_us))))?;
-        columns.serialize_entry("l", &Column(durations))?;
-        columns.serialize_entry("s", &Column(rows().map(|row| self.positions[row.src])))?;
-        columns.serialize_entry("d", &Column(rows().map(|row| self.positions[row.dest])))?;
-        columns.serialize_entry("f", &Column(rows().map(fate_index)))?;
-        columns.serialize_entry("c", &Column(rows().map(|row| u8::from(row.is_duplicated))))?;
-        columns.serialize_entry("k", &Column(rows().map(|row| row.kind)))?;
-        columns.serialize_entry("o", &Column(operation_rows))?;
+
+        let ids = rows().map(|row| row.id as i64);
+        columns.serialize_entry("id", &Column(delta_encode(ids)))?;
+
+        let send_times = rows().map(|row| row.sent_us);
+        columns.serialize_entry("t", &Column(delta_encode(send_times)))?;
+
+        let flight_times = rows().map(flight_time_us);
+        columns.serialize_entry("l", &Column(flight_times))?;
+
+        let senders = rows().map(|row| self.positions[row.src]);
+        columns.serialize_entry("s", &Column(senders))?;
+
+        let receivers = rows().map(|row| self.positions[row.dest]);
+        columns.serialize_entry("d", &Column(receivers))?;
+
+        let fates = rows().map(|row| fate_index(row, &fate_names));
+        columns.serialize_entry("f", &Column(fates))?;
+
+        let duplicate_flags = rows().map(|row| u8::from(row.is_duplicated));
+        columns.serialize_entry("c", &Column(duplicate_flags))?;
+
+        let kinds = rows().map(|row| row.kind);
+        columns.serialize_entry("k", &Column(kinds))?;
+
+        let operations = rows().map(|row| self.operation_row(row));
+        columns.serialize_entry("o", &Column(operations))?;
+
         columns.end()
     }
+}
+
+fn flight_time_us(row: &MessageRow) -> i64 {
+    row.ended_us
+        .map_or(ABSENT, |ended_us| ended_us - row.sent_us)
+}
+
+/// Returns the index of a message's fate in `fate_names`, whose first entry is `unknown`.
+fn fate_index(row: &MessageRow, fate_names: &[&str]) -> usize {
+    let name = row.fate.map_or("unknown", Fate::name);
+    fate_names
+        .iter()
+        .position(|candidate| *candidate == name)
+        .unwrap_or(0)
 }
 
 /// An operation: its invocation, and its completion if there is one.
@@ -108,49 +140,70 @@ pub fn operation_columns<'a>(
     (columns, functions)
 }
 
+impl<'a> OperationColumns<'a> {
+    fn function_index(&self, operation: &Operation) -> Option<usize> {
+        self.functions.iter().position(|name| *name == operation.f)
+    }
+
+    fn summary(&self, (invocation, completion): Pair<'a>) -> OperationSummary<'a> {
+        let is_evidence = |op: &Operation| self.evidence_indices.contains(&op.index);
+        OperationSummary {
+            workload: self.workload,
+            invocation,
+            completion,
+            is_evidence: is_evidence(invocation) || completion.is_some_and(is_evidence),
+        }
+    }
+}
+
 impl Serialize for OperationColumns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let pairs = self.pairs.iter();
-        let invocations = pairs.clone().map(|(invocation, _)| *invocation);
-        let completion_column = |measure: fn(&Operation, &Operation) -> i64| {
-            let operations = pairs.clone();
-            Column(operations.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
-        };
-        let duration =
-            |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
-        let function_index = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
-        let is_evidence = |op: &Operation| self.evidence_indices.contains(&op.index);
-        let summaries = pairs.clone().map(|&(invocation, completion)| {
-            AsString(OperationSummary {
-                workload: self.workload,
-                invocation,
-                completion,
-                is_evidence: is_evidence(invocation) || completion.is_some_and(is_evidence),
-            })
-        });
-        let indices = invocations.clone().map(|op| op.index as i64);
-        let times = invocations.clone().map(|op| micros(op.time));
-        let processes = invocations.clone().map(|op| AsString(op.process));
+        let pairs = || self.pairs.iter().copied();
+        let invocations = || pairs().map(|(invocation, _)| invocation);
         let mut columns = serializer.serialize_map(None)?;
+
+        let indices = invocations().map(|op| op.index as i64);
         columns.serialize_entry("i", &Column(delta_encode(indices)))?;
-        columns.serialize_entry("t", &Column(delta_encode(times)))?;
-        // Column `l` is the time from invocation to completion, in microseconds. Column `e` is the completion's history
-        // index minus the invocation's history index. Both columns hold -1 for an operation that never completed.
-        columns.serialize_entry("l", &completion_column(duration))?;
-        columns.serialize_entry(
-            "e",
-            &completion_column(|start, end| (end.index - start.index) as i64),
-        )?;
+
+        let start_times = invocations().map(|op| micros(op.time));
+        columns.serialize_entry("t", &Column(delta_encode(start_times)))?;
+
+        let latencies = pairs().map(latency_us);
+        columns.serialize_entry("l", &Column(latencies))?;
+
+        let completion_offsets = pairs().map(completion_offset);
+        columns.serialize_entry("e", &Column(completion_offsets))?;
+
+        let processes = invocations().map(|op| AsString(op.process));
         columns.serialize_entry("p", &Column(processes))?;
-        columns.serialize_entry("f", &Column(invocations.map(function_index)))?;
-        columns.serialize_entry(
-            "o",
-            &Column(pairs.clone().map(|(_, end)| outcome_code(*end))),
-        )?;
+
+        let functions = invocations().map(|op| self.function_index(op));
+        columns.serialize_entry("f", &Column(functions))?;
+
+        let outcomes = pairs().map(|(_, completion)| outcome_code(completion));
+        columns.serialize_entry("o", &Column(outcomes))?;
+
         columns.serialize_entry("c", &self.clients)?;
+
+        let summaries = pairs().map(|pair| AsString(self.summary(pair)));
         columns.serialize_entry("v", &Column(summaries))?;
+
         columns.end()
     }
+}
+
+/// Returns the time from an operation's invocation to its completion.
+fn latency_us((invocation, completion): Pair<'_>) -> i64 {
+    completion.map_or(ABSENT, |completion| {
+        micros(completion.time.saturating_sub(invocation.time))
+    })
+}
+
+/// Returns the history index of an operation's completion, relative to that of its invocation.
+fn completion_offset((invocation, completion): Pair<'_>) -> i64 {
+    completion.map_or(ABSENT, |completion| {
+        (completion.index - invocation.index) as i64
+    })
 }
 
 /// Serializes an iterator as a list, without collecting it.
@@ -211,15 +264,18 @@ impl Display for OperationSummary<'_> {
             usize::MAX,
         );
         f.write_str(&shortened(&text, max_chars))?;
-        let error = self
+        let Some(error) = self
             .completion
             .and_then(|completion| completion.error.as_deref())
-            .map(|error| shortened(&error.to_prose(), MAX_VALUE_CHARS));
-        let separator = if text.is_empty() { "" } else { " · " };
-        match error.filter(|error| !error.is_empty()) {
-            Some(error) => write!(f, "{separator}{error}"),
-            None => Ok(()),
+        else {
+            return Ok(());
+        };
+        let error_text = shortened(&error.to_prose(), MAX_VALUE_CHARS);
+        if error_text.is_empty() {
+            return Ok(());
         }
+        let separator = if text.is_empty() { "" } else { " · " };
+        write!(f, "{separator}{error_text}")
     }
 }
 
@@ -237,7 +293,9 @@ pub(crate) fn fate_names() -> Vec<&'static str> {
 /// Delta-encodes an ascending list, so that it compresses well.
 fn delta_encode(values: impl Iterator<Item = i64> + Clone) -> impl Iterator<Item = i64> + Clone {
     values.scan(0, |previous, value| {
-        Some(value - std::mem::replace(previous, value))
+        let delta = value - *previous;
+        *previous = value;
+        Some(delta)
     })
 }
 

@@ -41,6 +41,9 @@ const MAX_TOTAL_BODY_BYTES: usize = 40 << 20;
 /// The maximum size of one body, in bytes. In a run with very many messages, bodies are cut shorter than this.
 const MAX_BODY_BYTES: usize = 4000;
 
+/// Bodies are never cut shorter than this many bytes, however many messages a run has.
+const MIN_BODY_BYTES: usize = 80;
+
 /// The maximum number of log lines in a recording. For comparison, a Go program that broadcasts by flooding writes
 /// about this many lines in one of Fly.io's broadcast tests.
 const MAX_LOG_LINES: usize = 200_000;
@@ -275,7 +278,7 @@ fn client_positions(rows: &[MessageRow], positions: &[usize]) -> foldhash::HashM
 /// Returns the bodies of `rows`, each on one line and cut to its share of the total size limit.
 fn shortened_bodies<'a>(table: &'a MessageTable, rows: &[MessageRow]) -> Vec<Cow<'a, str>> {
     let bytes_per_body = MAX_TOTAL_BODY_BYTES / rows.len().max(1);
-    let max_bytes = bytes_per_body.clamp(80, MAX_BODY_BYTES);
+    let max_bytes = bytes_per_body.clamp(MIN_BODY_BYTES, MAX_BODY_BYTES);
     rows.iter()
         .map(|row| shortened_body(table.body(row), max_bytes))
         .collect()
@@ -301,15 +304,13 @@ fn value_fields(workload: Decoder<'_>, table: &MessageTable) -> BTreeSet<String>
         bytes <= MAX_SEARCHED_BYTES && !table.is_body_truncated(row)
     };
     let row_count = table.rows.iter().take_while(is_within_limit).count();
-    ValueFields::for_set_workload(workload, table, row_count).map_or_else(
-        BTreeSet::new,
-        |mut fields| {
-            // A *sighting* occurs when an element is added on one node and then read on another. Some message must have
-            // carried the element there. Keep only the fields that explain the sightings.
-            fields.retain_confirmed_fields(&fields.sightings(workload, row_count));
-            fields.field_names()
-        },
-    )
+    let Some(mut fields) = ValueFields::for_set_workload(workload, table, row_count) else {
+        return BTreeSet::new();
+    };
+    // A *sighting* occurs when an element is added on one node and then read on another. Some
+    // message must have carried the element there. Keep only the fields that explain the sightings.
+    fields.retain_confirmed_fields(&fields.sightings(workload, row_count));
+    fields.field_names()
 }
 
 /// Returns the range of message rows to show. If there are too many rows, the range is centered on the time `focus_us`.

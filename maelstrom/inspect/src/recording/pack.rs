@@ -27,7 +27,9 @@ pub(crate) fn pack_json(data: &impl Serialize) -> String {
 pub(crate) fn pack_lines(lines: &[Cow<'_, str>]) -> String {
     compress_and_encode(|out| {
         for (i, line) in lines.iter().enumerate() {
-            out.write_all(if i > 0 { b"\n" } else { b"" })?;
+            if i > 0 {
+                out.write_all(b"\n")?;
+            }
             out.write_all(line.as_bytes())?;
         }
         Ok(())

@@ -88,16 +88,22 @@ fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Ad
         // Without statistics on the values, the only cost that can be measured is the number of replies.
         return piggyback_advice(traffic.share(traffic.replies));
     };
-    let slowest_path = stats.slowest.as_ref();
-    let latency_limit_advice = || long_path_advice(slowest_path?, max_latency_ms?);
-    match largest_cost_advice(traffic, stats) {
-        // The step `star` fixes the topology, so it takes priority.
-        Some(cost_advice) if cost_advice.step == "star" => Some(cost_advice),
-        cost_advice => latency_limit_advice()
-            .or_else(|| waiting_at_many_hops_advice(slowest_path?))
-            .or(cost_advice)
-            .or_else(|| unsynchronized_batch_advice(slowest_path?)),
+    let cost_advice = largest_cost_advice(traffic, stats);
+    // The step `star` fixes the topology, so it takes priority.
+    if cost_advice
+        .as_ref()
+        .is_some_and(|advice| advice.step == "star")
+    {
+        return cost_advice;
     }
+    let Some(slowest_path) = &stats.slowest else {
+        return cost_advice;
+    };
+    max_latency_ms
+        .and_then(|limit_ms| long_path_advice(slowest_path, limit_ms))
+        .or_else(|| waiting_at_many_hops_advice(slowest_path))
+        .or(cost_advice)
+        .or_else(|| unsynchronized_batch_advice(slowest_path))
 }
 
 fn lost_value_advice(traffic: &Traffic, stats: &ValueStats) -> Advice {
@@ -140,77 +146,116 @@ fn waiting_at_many_hops_advice(path: &Path) -> Option<Advice> {
     })
 }
 
+/// A number of messages, and the advice that would reduce it.
+struct Cost {
+    messages: f64,
+    advice: Advice,
+}
+
 /// Returns the advice for the largest cost, or `None` if all costs are below `MIN_REPORTED_SHARE`.
 fn largest_cost_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice> {
-    let costs = &stats.costs;
-    let share = |messages: f64| messages / traffic.messages as f64;
-    let describe_cost = |messages: f64, purpose: &str| {
-        format!(
-            "{} of the messages are spent on {purpose}.",
-            format_percent(share(messages))
-        )
-    };
-    let resend_advice = Advice::new(
-        "retry",
-        describe_cost(
-            costs.resent,
-            "values that the same sender has already delivered",
-        ),
-        "Send a value again only if it is still unacknowledged after a timeout that is longer than a round trip.",
-    );
-    let empty_message_advice = Advice::new(
-        "batches",
-        describe_cost(costs.empty, "exchanges that carry no value"),
-        "Send a batch only when a value is waiting for that neighbor.",
-    );
-    let is_busy = stats.per_second >= MIN_RATE_FOR_BATCHING;
-    // Each candidate pairs a cost with the advice that reduces it. Empty messages count only in a busy run. In a quiet
-    // run, even a good design sends many empty messages as heartbeats.
-    let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
-    let is_batched = stats.per_message() >= MIN_VALUES_PER_BATCH;
-    if is_batched && traffic.share(traffic.needless_retries) < MIN_REPORTED_SHARE / 2.0 {
-        // The nodes send batches and rarely retry needlessly, so they probably gossip periodically. Such nodes have no
-        // retry timeout, so `resend_advice` does not apply. A batch is wasted only if all of its values are resent,
-        // because a batch with a new value is needed anyway.
-        let finding = describe_cost(
-            costs.fully_resent,
-            "batches whose values the same sender has all delivered before",
-        );
-        let remedy = "Send a neighbor only the values that it has not acknowledged, and nothing if there are none.";
-        candidates.push((costs.fully_resent, Advice::new("batches", finding, remedy)));
-    } else {
-        candidates.push((costs.resent, resend_advice));
-    }
-    if is_batched {
-        // A batch is sent even if the receiver already has some of its values, so avoiding duplicates would save no
-        // messages. Only removing links would help. Count the messages on the links that a spanning tree does not need.
-        candidates.push((costs.on_redundant_links, redundant_link_advice(stats)));
-    } else {
-        let finding = describe_cost(
-            costs.duplicates,
-            "values that the receiver already has from another node",
-        );
-        candidates.push((costs.duplicates, duplicate_advice(stats, finding)));
-    }
-    if !is_batched && is_busy {
-        candidates.push((
-            costs.useful + costs.acknowledgements,
-            batching_advice(stats),
-        ));
-    } else {
-        let messages = if is_batched {
-            costs.acknowledgements + costs.replies_to_duplicates
-        } else {
-            costs.acknowledgements
-        };
-        let advice = piggyback_advice(share(costs.empty_replies));
-        candidates.extend(advice.map(|advice| (messages, advice)));
-    }
-    candidates
+    let costs = [
+        empty_message_cost(traffic, stats),
+        Some(resend_cost(traffic, stats)),
+        Some(topology_cost(traffic, stats)),
+        per_message_cost(traffic, stats),
+    ];
+    costs
         .into_iter()
-        .filter(|(messages, _)| share(*messages) >= MIN_REPORTED_SHARE)
-        .max_by(|(a, _), (b, _)| a.total_cmp(b))
-        .map(|(_, advice)| advice)
+        .flatten()
+        .filter(|cost| share_of_messages(traffic, cost.messages) >= MIN_REPORTED_SHARE)
+        .max_by(|a, b| a.messages.total_cmp(&b.messages))
+        .map(|cost| cost.advice)
+}
+
+fn is_busy(stats: &ValueStats) -> bool {
+    stats.per_second >= MIN_RATE_FOR_BATCHING
+}
+
+fn is_batched(stats: &ValueStats) -> bool {
+    stats.per_message() >= MIN_VALUES_PER_BATCH
+}
+
+fn share_of_messages(traffic: &Traffic, messages: f64) -> f64 {
+    messages / traffic.messages as f64
+}
+
+fn describe_cost(traffic: &Traffic, messages: f64, purpose: &str) -> String {
+    format!(
+        "{} of the messages are spent on {purpose}.",
+        format_percent(share_of_messages(traffic, messages))
+    )
+}
+
+/// Returns the cost of messages without values. They count only in a busy run. In a quiet run, even
+/// a good design sends many empty messages as heartbeats.
+fn empty_message_cost(traffic: &Traffic, stats: &ValueStats) -> Option<Cost> {
+    if !is_busy(stats) {
+        return None;
+    }
+    let messages = stats.costs.empty;
+    let finding = describe_cost(traffic, messages, "exchanges that carry no value");
+    let remedy = "Send a batch only when a value is waiting for that neighbor.";
+    let advice = Advice::new("batches", finding, remedy);
+    Some(Cost { messages, advice })
+}
+
+/// Returns the cost of values that a sender delivers to the same receiver again.
+fn resend_cost(traffic: &Traffic, stats: &ValueStats) -> Cost {
+    let rarely_retries = traffic.share(traffic.needless_retries) < MIN_REPORTED_SHARE / 2.0;
+    if is_batched(stats) && rarely_retries {
+        // The nodes probably gossip periodically, so they have no retry timeout to adjust. A batch
+        // is wasted only if all of its values are resent, because a batch with a new value is
+        // needed anyway.
+        let messages = stats.costs.fully_resent;
+        let purpose = "batches whose values the same sender has all delivered before";
+        let remedy = "Send a neighbor only the values that it has not acknowledged, and nothing \
+                      if there are none.";
+        let advice = Advice::new("batches", describe_cost(traffic, messages, purpose), remedy);
+        Cost { messages, advice }
+    } else {
+        let messages = stats.costs.resent;
+        let purpose = "values that the same sender has already delivered";
+        let remedy = "Send a value again only if it is still unacknowledged after a timeout that \
+                      is longer than a round trip.";
+        let advice = Advice::new("retry", describe_cost(traffic, messages, purpose), remedy);
+        Cost { messages, advice }
+    }
+}
+
+/// Returns the cost of values that reach a node by more than one route.
+fn topology_cost(traffic: &Traffic, stats: &ValueStats) -> Cost {
+    if is_batched(stats) {
+        // A batch is sent even if the receiver already has some of its values, so avoiding
+        // duplicates would save no messages. Only removing links would help. Count the messages on
+        // the links that a spanning tree does not need.
+        return Cost {
+            messages: stats.costs.on_redundant_links,
+            advice: redundant_link_advice(stats),
+        };
+    }
+    let messages = stats.costs.duplicates;
+    let purpose = "values that the receiver already has from another node";
+    let advice = duplicate_advice(stats, describe_cost(traffic, messages, purpose));
+    Cost { messages, advice }
+}
+
+/// Returns the cost of sending each value, or each acknowledgement, in a message of its own.
+fn per_message_cost(traffic: &Traffic, stats: &ValueStats) -> Option<Cost> {
+    let costs = &stats.costs;
+    if is_busy(stats) && !is_batched(stats) {
+        return Some(Cost {
+            messages: costs.useful + costs.acknowledgements,
+            advice: batching_advice(stats),
+        });
+    }
+    let messages = if is_batched(stats) {
+        costs.acknowledgements + costs.replies_to_duplicates
+    } else {
+        costs.acknowledgements
+    };
+    let advice = piggyback_advice(share_of_messages(traffic, costs.empty_replies))?;
+    Some(Cost { messages, advice })
 }
 
 fn duplicate_advice(stats: &ValueStats, finding: String) -> Advice {

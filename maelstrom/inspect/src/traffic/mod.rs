@@ -103,7 +103,8 @@ impl Traffic {
             .iter()
             .enumerate()
             .filter(|(_, row)| {
-                ![roles[row.named_src], roles[row.dest]].contains(&EndpointRole::Client)
+                roles[row.named_src] != EndpointRole::Client
+                    && roles[row.dest] != EndpointRole::Client
             })
             .map(|(row_index, row)| Message {
                 row_index,
@@ -128,10 +129,10 @@ impl Traffic {
             })
             .count();
         let retried_requests = retries::retried_requests(table, &messages);
-        let is_needless = |earlier_attempt: &&&MessageRow| {
-            let reply = earlier_attempt.answer.map(|reply| &table.rows[reply]);
-            !is_dropped(earlier_attempt) && !reply.is_some_and(is_dropped)
-        };
+        let needless_retries = retried_requests
+            .iter()
+            .filter(|request| !is_exchange_dropped(table, request))
+            .count();
         let (values, untraceable) = match ValueStats::from_messages(table, &messages, workload) {
             Ok(stats) => (stats, None),
             Err(reason) => (None, Some(reason)),
@@ -145,7 +146,7 @@ impl Traffic {
             replies,
             errors: count(&|message| message.kind == "error"),
             retries: retried_requests.len(),
-            needless_retries: retried_requests.iter().filter(is_needless).count(),
+            needless_retries,
             dropped: count(&|message| is_dropped(message.row)),
             with_services: count(&|message| service_name(table, message.row).is_some()),
             busiest: busiest_node(table, &messages),
@@ -174,6 +175,14 @@ fn body_fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
 /// count as dropped. The `fate` of such a message is `None`.
 fn is_dropped(row: &MessageRow) -> bool {
     row.received_us.is_none() && row.fate.is_some()
+}
+
+/// Returns whether the network dropped a request or its reply.
+fn is_exchange_dropped(table: &MessageTable, request: &MessageRow) -> bool {
+    is_dropped(request)
+        || request
+            .answer
+            .is_some_and(|reply| is_dropped(&table.rows[reply]))
 }
 
 /// Returns the service that sends or receives a message, or `None` if no service is involved.
@@ -223,9 +232,12 @@ fn busiest_node(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCo
     let mut counts = vec![0; table.endpoints.len()];
     for Message { row, .. } in messages {
         counts[row.src] += 1;
-        counts[row.dest] += usize::from(row.dest != row.src);
+        if row.dest != row.src {
+            counts[row.dest] += 1;
+        }
     }
     let nodes = node_endpoints(table);
+    // `max_by_key` returns the last maximum, so reverse the nodes to let the first one win a tie.
     let node = *nodes.iter().rev().max_by_key(|&&node| counts[node])?;
     let total: usize = nodes.iter().map(|&node| counts[node]).sum();
     (total > 0).then(|| NodeCount {

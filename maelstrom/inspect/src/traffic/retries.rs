@@ -23,55 +23,118 @@ pub(super) fn retried_requests<'a>(
     messages: &[Message<'a>],
 ) -> Vec<&'a MessageRow> {
     let clients = ClientRequests::by_endpoint(table);
-    let mut kind_gets_replies = vec![false; table.kinds.len()];
-    let mut kind_is_forwarded = vec![true; table.kinds.len()];
-    let between_nodes = || {
-        messages
-            .iter()
-            .filter(|message| service_name(table, message.row).is_none())
-    };
-    for Message { row, .. } in between_nodes() {
-        kind_gets_replies[row.kind] |= row.answer.is_some();
-        kind_is_forwarded[row.kind] &= clients[row.src].open_between(row.sent_us, row.sent_us) > 0;
-    }
+    let node_messages: Vec<&Message<'a>> = messages
+        .iter()
+        .filter(|message| service_name(table, message.row).is_none())
+        .collect();
+    let usage_by_kind = KindUsage::by_kind(table, &node_messages, &clients);
+
     let mut last_attempts = foldhash::HashMap::default();
     let mut retried_requests = Vec::new();
-    for &Message { row, is_reply, .. } in between_nodes() {
-        if is_reply || !kind_gets_replies[row.kind] {
+    for &Message { row, is_reply, .. } in node_messages {
+        let usage = usage_by_kind[row.kind];
+        if is_reply || !usage.gets_replies {
             continue;
         }
-        let mut content = body_fields(table, row);
-        if content.remove("msg_id").is_none() || is_empty_batch(&content) {
-            continue;
-        }
-        let attempt = (row.src, row.dest, Json::Object(content).to_string());
-        let Some(earlier_attempt) = last_attempts.insert(attempt, row) else {
+        let Some(request) = Request::of(table, row) else {
             continue;
         };
-        let was_answered = earlier_attempt
-            .answer
-            .and_then(|reply| table.rows[reply].received_us)
-            .is_some_and(|received_us| received_us <= row.sent_us);
-        let may_serve_another_client = kind_is_forwarded[row.kind]
+        let Some(earlier_attempt) = last_attempts.insert(request, row) else {
+            continue;
+        };
+        let may_serve_another_client = usage.is_forwarded
             && clients[row.src].open_between(earlier_attempt.sent_us, row.sent_us) > 1;
-        if !was_answered && !may_serve_another_client {
+        if !is_answered_by(table, earlier_attempt, row.sent_us) && !may_serve_another_client {
             retried_requests.push(earlier_attempt);
         }
     }
     retried_requests
 }
 
-/// Returns whether a body has lists or maps, all of which are empty. Go writes an empty list as `null`.
-fn is_empty_batch(body: &Map<String, Json>) -> bool {
-    body.values()
-        .filter_map(|value| match value {
-            Json::Null => Some(true),
-            Json::Array(items) => Some(items.is_empty()),
-            Json::Object(fields) => Some(fields.is_empty() || is_empty_batch(fields)),
-            _ => None,
+/// How the nodes use one message type.
+#[derive(Clone, Copy)]
+struct KindUsage {
+    /// Whether any message of the type got a reply.
+    gets_replies: bool,
+    /// Whether every message of the type was sent while a client of the sender was waiting.
+    is_forwarded: bool,
+}
+
+impl KindUsage {
+    /// Returns the usage of each type in `table.kinds`.
+    fn by_kind(
+        table: &MessageTable,
+        node_messages: &[&Message<'_>],
+        clients: &[ClientRequests],
+    ) -> Vec<KindUsage> {
+        let unused = KindUsage {
+            gets_replies: false,
+            is_forwarded: true,
+        };
+        let mut usage_by_kind = vec![unused; table.kinds.len()];
+        for Message { row, .. } in node_messages {
+            let usage = &mut usage_by_kind[row.kind];
+            if row.answer.is_some() {
+                usage.gets_replies = true;
+            }
+            if clients[row.src].open_between(row.sent_us, row.sent_us) == 0 {
+                usage.is_forwarded = false;
+            }
+        }
+        usage_by_kind
+    }
+}
+
+/// The parts of a request that are equal in all attempts to send it.
+#[derive(PartialEq, Eq, Hash)]
+struct Request {
+    src: usize,
+    dest: usize,
+    /// The body as JSON, without its `msg_id`.
+    content: String,
+}
+
+impl Request {
+    /// Returns `None` if the message has no `msg_id` or is an empty batch.
+    fn of(table: &MessageTable, row: &MessageRow) -> Option<Request> {
+        let mut fields = body_fields(table, row);
+        let expects_reply = fields.remove("msg_id").is_some();
+        if !expects_reply || is_empty_batch(&fields) {
+            return None;
+        }
+        Some(Request {
+            src: row.src,
+            dest: row.dest,
+            content: Json::Object(fields).to_string(),
         })
-        .reduce(|a, b| a && b)
-        .unwrap_or(false)
+    }
+}
+
+/// Returns whether the reply to `request` had arrived at time `at_us`.
+fn is_answered_by(table: &MessageTable, request: &MessageRow, at_us: i64) -> bool {
+    request
+        .answer
+        .and_then(|reply| table.rows[reply].received_us)
+        .is_some_and(|received_us| received_us <= at_us)
+}
+
+/// Returns whether a body has lists or maps, all of which are empty.
+fn is_empty_batch(body: &Map<String, Json>) -> bool {
+    let mut has_collection = false;
+    for value in body.values() {
+        let is_empty = match value {
+            // Go writes an empty list as `null`.
+            Json::Null => true,
+            Json::Array(items) => items.is_empty(),
+            Json::Object(fields) => fields.is_empty() || is_empty_batch(fields),
+            Json::Bool(_) | Json::Number(_) | Json::String(_) => continue,
+        };
+        if !is_empty {
+            return false;
+        }
+        has_collection = true;
+    }
+    has_collection
 }
 
 /// The times during which the requests of clients were open at one node, in microseconds.
@@ -87,14 +150,16 @@ impl ClientRequests {
     fn by_endpoint(table: &MessageTable) -> Vec<ClientRequests> {
         let mut endpoints = vec![ClientRequests::default(); table.endpoints.len()];
         for row in &table.rows {
-            let (EndpointRole::Client, Some(start_us)) =
-                (role(&table.endpoints[row.src]), row.received_us)
-            else {
+            if role(&table.endpoints[row.src]) != EndpointRole::Client {
+                continue;
+            }
+            let Some(start_us) = row.received_us else {
                 continue;
             };
-            let end_us = row.answer.map_or(start_us + CLIENT_TIMEOUT_US, |reply| {
-                table.rows[reply].sent_us.max(start_us)
-            });
+            let end_us = match row.answer {
+                Some(reply) => table.rows[reply].sent_us.max(start_us),
+                None => start_us + CLIENT_TIMEOUT_US,
+            };
             endpoints[row.dest].starts_us.push(start_us);
             endpoints[row.dest].ends_us.push(end_us);
         }

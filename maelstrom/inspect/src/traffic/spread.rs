@@ -146,14 +146,11 @@ impl ValueStats {
         let mut receipts: Receipts<'_> = origins
             .iter()
             .map(|(&value, origin)| {
-                let at_us = origin.at_us;
-                (
-                    (origin.node, value),
-                    Receipt {
-                        at_us,
-                        message: None,
-                    },
-                )
+                let receipt = Receipt {
+                    at_us: origin.at_us,
+                    message: None,
+                };
+                ((origin.node, value), receipt)
             })
             .collect();
         let nodes = node_endpoints(table);
@@ -175,12 +172,7 @@ impl ValueStats {
         stats.values = origins.len();
         stats.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
         stats.incomplete = origins.keys().filter(is_incomplete).count();
-        stats.slowest = receipts
-            .iter()
-            .filter(|(_, receipt)| receipt.message.is_some())
-            .map(|(&(node, value), receipt)| (receipt.at_us - origins[&value].at_us, value, node))
-            .max()
-            .and_then(|(_, value, node)| trace_path(table, &receipts, value, node));
+        stats.slowest = slowest_path(table, &receipts, &traced_values);
         Ok(Some(stats))
     }
 
@@ -191,17 +183,11 @@ impl ValueStats {
         tree_links: usize,
         receipts: &mut Receipts<'a>,
     ) -> ValueStats {
-        let mut arrivals: Vec<(i64, usize)> = messages
-            .iter()
-            .enumerate()
-            .filter_map(|(index, message)| Some((message.row.received_us?, index)))
-            .collect();
-        arrivals.sort();
         let mut stats = ValueStats::default();
         let mut past_deliveries = HashSet::default();
         let mut counts_by_link: HashMap<(usize, usize), usize> = HashMap::default();
         let mut empty_replies = 0.0;
-        for (at_us, index) in arrivals {
+        for (at_us, index) in arrivals(messages) {
             let Message { row, is_reply, .. } = messages[index];
             let values = &values_by_message[index];
             if values.is_empty() {
@@ -236,15 +222,10 @@ impl ValueStats {
                 }
             }
         }
-        let mut messages_per_link: Vec<usize> = counts_by_link.into_values().collect();
-        messages_per_link.sort();
-        stats.links = messages_per_link.len();
+        stats.links = counts_by_link.len();
         stats.tree_links = tree_links;
-        stats.costs.on_redundant_links = messages_per_link
-            .iter()
-            .rev()
-            .skip(tree_links)
-            .sum::<usize>() as f64;
+        stats.costs.on_redundant_links =
+            count_on_redundant_links(counts_by_link.into_values().collect(), tree_links) as f64;
         stats.costs.distribute_replies(empty_replies);
         stats
     }
@@ -276,20 +257,55 @@ impl Costs {
     }
 }
 
+/// Returns the arrival time and the index of each delivered message, in the order of arrival.
+fn arrivals(messages: &[Message<'_>]) -> Vec<(i64, usize)> {
+    let mut arrivals: Vec<(i64, usize)> = messages
+        .iter()
+        .enumerate()
+        .filter_map(|(index, message)| Some((message.row.received_us?, index)))
+        .collect();
+    arrivals.sort();
+    arrivals
+}
+
+/// Returns the number of messages on all but the `tree_links` busiest links.
+fn count_on_redundant_links(mut messages_per_link: Vec<usize>, tree_links: usize) -> usize {
+    messages_per_link.sort();
+    messages_per_link.iter().rev().skip(tree_links).sum()
+}
+
 /// Returns whether the network dropped a value on some link, and the sender later resent the value on that link.
 fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool {
     let mut dropped_deliveries = HashSet::default();
-    messages
-        .iter()
-        .zip(values_by_message)
-        .any(|(Message { row, .. }, values)| {
-            let mut deliveries = values.iter().map(|&value| (row.src, row.dest, value));
-            if is_dropped(row) {
-                !deliveries.all(|delivery| dropped_deliveries.insert(delivery))
-            } else {
-                deliveries.any(|delivery| dropped_deliveries.contains(&delivery))
+    for (Message { row, .. }, values) in messages.iter().zip(values_by_message) {
+        for &value in values {
+            let delivery = (row.src, row.dest, value);
+            if dropped_deliveries.contains(&delivery) {
+                return true;
             }
-        })
+            if is_dropped(row) {
+                dropped_deliveries.insert(delivery);
+            }
+        }
+    }
+    false
+}
+
+/// Returns the path of the value that took the longest time from its origin to another node.
+fn slowest_path(
+    table: &MessageTable,
+    receipts: &Receipts<'_>,
+    traced_values: &TracedValues,
+) -> Option<Path> {
+    // The value and the node break ties, so the result does not depend on the order of the map.
+    let (&(node, value), _) = receipts
+        .iter()
+        .filter(|(_, receipt)| receipt.message.is_some())
+        .max_by_key(|&(&(node, value), receipt)| {
+            let travel_us = receipt.at_us - traced_values.origins[&value].at_us;
+            (travel_us, value, node)
+        })?;
+    trace_path(table, receipts, value, node)
 }
 
 /// Traces `value` backward, from `node` to the node that received the value from a client. Returns `None` if the path

@@ -90,11 +90,12 @@ impl TracedValues {
         // the field, and the receiver decodes the missing field as 0.
         unexplained.retain(|&(_, value), _| value != 0);
         for (Message { row, .. }, values) in messages.iter().zip(&self.values_by_message) {
+            let Some(received_us) = row.received_us else {
+                continue;
+            };
             for &value in values {
-                let sighting_us = unexplained.get(&(row.dest, value)).copied();
-                if row
-                    .received_us
-                    .is_some_and(|received_us| Some(received_us) <= sighting_us)
+                if let Some(&sighting_us) = unexplained.get(&(row.dest, value))
+                    && received_us <= sighting_us
                 {
                     unexplained.remove(&(row.dest, value));
                 }
