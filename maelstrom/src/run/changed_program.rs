@@ -72,21 +72,7 @@ pub fn find_failing_variation(
         "{notice}\nAny change can shift the nodes' random numbers and thread order, so Eddy tries the same requests \
          and faults with {VARIATION_COUNT} others."
     ));
-    let try_variation = |&number: &u64| {
-        // The main purpose of a `Reduction` is to record how a failing run was minimized.
-        let reduction = Reduction {
-            variation: number,
-            ..spec.config.shrunk.clone().unwrap_or_default()
-        };
-        let passes = matches!(find_bug(&spec.reduced(&reduction), seed), Ok(None));
-        (!passes).then_some(reduction)
-    };
-    let numbers = Vec::from_iter(1..=VARIATION_COUNT);
-    let runs_that_fit = FileBudget::measure().size() / spec.estimate_open_files();
-    let runs_at_once = runs_that_fit.clamp(1, jobs.unwrap_or(VARIATION_COUNT).max(1));
-    let first_failing = numbers
-        .chunks(runs_at_once as usize)
-        .find_map(|numbers| find_on_all_cores(numbers.iter(), try_variation));
+    let first_failing = try_variations(spec, seed, jobs);
     spec.session.cancellation.check()?;
     if first_failing.is_some() {
         // A copy of the program may fail for reasons of its own.
@@ -99,6 +85,25 @@ pub fn find_failing_variation(
         None => print_above("None of them fails, so the bug is probably gone.\n"),
     }
     Ok(first_failing)
+}
+
+/// Simulates the variations in batches, and returns the reduction of the first one that fails.
+fn try_variations(spec: &TestSpec, seed: Seed, jobs: Option<u64>) -> Option<Reduction> {
+    let try_variation = |&number: &u64| {
+        // The main purpose of a `Reduction` is to record how a failing run was minimized.
+        let reduction = Reduction {
+            variation: number,
+            ..spec.config.shrunk.clone().unwrap_or_default()
+        };
+        let passes = matches!(find_bug(&spec.reduced(&reduction), seed), Ok(None));
+        (!passes).then_some(reduction)
+    };
+    let numbers = Vec::from_iter(1..=VARIATION_COUNT);
+    let runs_that_fit = FileBudget::measure().size() / spec.estimate_open_files();
+    let runs_at_once = runs_that_fit.clamp(1, jobs.unwrap_or(VARIATION_COUNT).max(1));
+    numbers
+        .chunks(runs_at_once as usize)
+        .find_map(|batch| find_on_all_cores(batch.iter(), try_variation))
 }
 
 /// Simulates a run, and describes the bug that it shows, if any.

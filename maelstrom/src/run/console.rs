@@ -143,10 +143,19 @@ impl Console {
                 &format!("the log reached its limit of {RUN_LOG_BYTES}; only the results follow"),
             );
         }
+        if is_shown {
+            self.show(level, text);
+        }
+    }
+
+    /// Prints a log line on the console.
+    fn show(&self, level: &str, text: &str) {
+        if as_maelstrom::is_enabled() {
+            as_maelstrom::log(level, text);
+            return;
+        }
         let line = format!("{level} [{}] eddy - {text}", timestamp());
         match &self.bar {
-            _ if !is_shown => {}
-            _ if as_maelstrom::is_enabled() => as_maelstrom::log(level, text),
             Some(bar) => bar.suspend(|| eprint_line(line)),
             None => eprint_line(line),
         }
@@ -185,11 +194,14 @@ impl Console {
             operation.write_text(&mut line);
             self.info(&line);
         }
-        match (operation.is_client(), operation.kind) {
-            (true, Kind::Invoke) => self.operation_count += 1,
-            (true, Kind::Fail | Kind::Info) => self.not_ok_count += 1,
-            (true, Kind::Ok) => {}
-            (false, _) => self.faults.observe(operation),
+        if !operation.is_client() {
+            self.faults.observe(operation);
+            return;
+        }
+        match operation.kind {
+            Kind::Invoke => self.operation_count += 1,
+            Kind::Fail | Kind::Info => self.not_ok_count += 1,
+            Kind::Ok => {}
         }
     }
 

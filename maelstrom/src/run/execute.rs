@@ -93,7 +93,8 @@ impl RunPlan<'_> {
     /// Returns whether a run has aborted, shows a bug or misses a target.
     fn counts_against_node(&self, outcome: &Outcome) -> bool {
         let config = &self.test.config;
-        if outcome.failure.is_some() || config.deny_warnings && !outcome.warnings.is_empty() {
+        let has_denied_warning = config.deny_warnings && !outcome.warnings.is_empty();
+        if outcome.failure.is_some() || has_denied_warning {
             return true;
         }
         let results = evaluation::check(outcome, &*self.test.workload, &self.settings);

@@ -93,9 +93,11 @@ pub fn warn_if_store_is_large() {
 
 /// Returns the total size of the files in a directory tree. Symbolic links and unreadable entries are skipped.
 fn directory_size(directory: &Path) -> u64 {
-    let entries = WalkDir::new(directory).into_iter().flatten();
-    let files = entries
+    WalkDir::new(directory)
+        .into_iter()
+        .flatten()
         .filter_map(|entry| entry.metadata().ok())
-        .filter(Metadata::is_file);
-    files.map(|file| file.len()).sum()
+        .filter(Metadata::is_file)
+        .map(|file| file.len())
+        .sum()
 }

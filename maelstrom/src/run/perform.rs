@@ -112,14 +112,17 @@ pub fn run_and_check(
     let mut directory =
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut replay_spec = spec.clone();
-    if session.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
+    let lacks_schedule_file = spec.commands.is_some() && spec.config.schedule.is_none();
+    if session.is_some() || lacks_schedule_file {
         // This run executes commands, such as fault injections, and records them in a schedule file. A replay needs the
         // same commands, so its command line must pass that file to `--schedule`.
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run_plan = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
     let mut record = build_record(&run_plan, &program);
-    if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
+    if let Some(session) = &session
+        && let Some((_, resume_command)) = &session.prefix
+    {
         record.command = Some(resume_command.clone());
     }
     let write_errors = warnings_for_failed_writes([
@@ -367,21 +370,26 @@ impl StartedRun<'_> {
             trace: None,
         };
         if needs_explanation {
-            if run.results.verdict() == Verdict::Invalid {
-                // The verdict must survive if the user quits during the explanation. `write_verdict` writes the same
-                // files again, and reports the errors.
-                self.interrupts
-                    .run_uninterrupted(|| run.try_write_results(&self.directory));
-            }
-            self.spec.monitor.begin("looking for the cause");
-            explain_with_replays(&mut run, self.plan, console);
-            if let Some(stacks) = stacks_at_timeout(&run, self.plan) {
-                run.stacks = self.store_stacks(stacks);
-            }
+            self.explain(&mut run, console);
         }
         self.interrupts
             .run_uninterrupted(|| run.write_verdict(&self.directory, console));
         run
+    }
+
+    /// Looks for the cause of a failure, and adds the findings to `run`.
+    fn explain(&mut self, run: &mut FinishedRun, console: &mut Console) {
+        if run.results.verdict() == Verdict::Invalid {
+            // The verdict must survive if the user quits during the explanation. `write_verdict`
+            // writes the same files again, and reports the errors.
+            self.interrupts
+                .run_uninterrupted(|| run.try_write_results(&self.directory));
+        }
+        self.spec.monitor.begin("looking for the cause");
+        explain_with_replays(run, self.plan, console);
+        if let Some(stacks) = stacks_at_timeout(run, self.plan) {
+            run.stacks = self.store_stacks(stacks);
+        }
     }
 
     /// Writes the report, and then the results again, because they record whether each page was written.
@@ -403,9 +411,12 @@ fn check_history(run_plan: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool
         results.interrupt(outcome.ended_at);
     }
     let metrics = Metrics::read(&results.to_edn(), &outcome.history);
-    let official_suites = run_plan.official_suites().iter();
-    let comparisons = official_suites.filter_map(|suite| format_against_limits(suite, &metrics));
-    results.set_targets(comparisons.collect());
+    let comparisons = run_plan
+        .official_suites()
+        .iter()
+        .filter_map(|suite| format_against_limits(suite, &metrics))
+        .collect();
+    results.set_targets(comparisons);
     results
 }
 

@@ -61,12 +61,15 @@ pub fn explain_simulation_only_failure(
 
 /// Returns `aborts` or `stalls` if a simulated run failed in a way that the simulator can cause.
 pub fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
-    match result.ending() {
-        // A storm is the nodes' doing, and takes seconds to simulate again.
-        _ if result.warning(WarningKind::Storm).is_some() => None,
-        Ending::Aborted => Some("aborts"),
-        _ if result.verdict().is_some() && has_stalled(result) => Some("stalls"),
-        _ => None,
+    // The nodes themselves cause a storm, and it takes seconds to simulate again.
+    if result.warning(WarningKind::Storm).is_some() {
+        None
+    } else if result.ending() == Ending::Aborted {
+        Some("aborts")
+    } else if result.verdict().is_some() && has_stalled(result) {
+        Some("stalls")
+    } else {
+        None
     }
 }
 
@@ -95,25 +98,14 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> ClockComparison {
     if !seeds.iter().all(fails_in_simulation) {
         return ClockComparison::Undecided;
     }
-    let run = RunPlan::new(test, seeds[0]).ok().and_then(|plan| {
-        // The recovery check of a stuck cluster would take much longer than the short test itself.
-        let checks_convergence = test.settings.time_limit > TIME_LIMIT;
-        let runner_plan = Plan {
-            checks_convergence,
-            ..plan.runner_plan()
-        };
-        plan.run_in_real_time(runner_plan).ok()
-    });
-    let Some(run) = run else {
+    let Some(run) = run_in_real_time(test, seeds[0]) else {
         return ClockComparison::Undecided;
     };
     // In real time, a handler in an endless loop leaves its request unanswered.
-    let has_unanswered_request = run
-        .warnings()
-        .iter()
-        .any(|warning| warning.kind == WarningKind::UnansweredRequest);
+    if has_warning(&run, WarningKind::UnansweredRequest) || crashes_or_stalls(&run) {
+        return ClockComparison::BothFail;
+    }
     match run.ending() {
-        _ if has_unanswered_request || crashes_or_stalls(&run) => ClockComparison::BothFail,
         // A short run may have too few operations for a verdict.
         Ending::Unserved if run.verdict() == Verdict::Unknown => {
             ClockComparison::OnlySimulationFails
@@ -122,6 +114,17 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> ClockComparison {
         ending if ending.conclusion() == Conclusion::Passed => ClockComparison::OnlySimulationFails,
         _ => ClockComparison::BothFail,
     }
+}
+
+/// Runs `test` in real time. Returns `None` if the run cannot be performed.
+fn run_in_real_time(test: &TestSpec, seed: Seed) -> Option<Run> {
+    let plan = RunPlan::new(test, seed).ok()?;
+    let runner_plan = Plan {
+        // The recovery check of a stuck cluster would take much longer than the short test itself.
+        checks_convergence: test.settings.time_limit > TIME_LIMIT,
+        ..plan.runner_plan()
+    };
+    plan.run_in_real_time(runner_plan).ok()
 }
 
 /// Returns a version of the test that lasts at most `TIME_LIMIT`, or `None` if the test cannot run in real time.
@@ -156,9 +159,10 @@ fn crashes_or_stalls(run: &Run) -> bool {
     match run.failure() {
         // A run with too many messages is aborted, but that does not count as a crash.
         Some(failure) => !failure.is::<TooManyMessages>() && !failure.is::<Storm>(),
-        None => run
-            .warnings()
-            .iter()
-            .any(|warning| warning.kind == WarningKind::SilentNode),
+        None => has_warning(run, WarningKind::SilentNode),
     }
+}
+
+fn has_warning(run: &Run, kind: WarningKind) -> bool {
+    run.warnings().iter().any(|warning| warning.kind == kind)
 }

@@ -130,15 +130,15 @@ pub fn explain_with_replays(run: &mut FinishedRun, run_plan: &RunPlan<'_>, conso
     let mut tested_results = None;
     if is_replayed && run.results.has_workload_anomaly() && trace.complete_messages().is_some() {
         console.info("Looking for the cause");
-        trace.test_causes_with(
-            &summary,
-            tested_results.insert(run.results.clone()),
-            replayer,
-        );
+        let mut results = run.results.clone();
+        trace.test_causes_with(&summary, &mut results, replayer);
+        tested_results = Some(results);
     }
-    let difference = is_replayed
-        .then(|| verify_stored_replay(run_plan.test, run_plan.seed, &run.directory, console))
-        .flatten();
+    let difference = if is_replayed {
+        verify_stored_replay(run_plan.test, run_plan.seed, &run.directory, console)
+    } else {
+        None
+    };
     // A replay that was canceled refutes nothing.
     if let Some(tested_results) = tested_results
         && difference.is_none()
@@ -161,14 +161,16 @@ pub fn verify_stored_replay(
     console: &mut Console,
 ) -> Option<Warning> {
     console.info("Replaying the seed, to check that it starts with the same messages");
-    let difference = std::fs::read(directory.join(MESSAGES_FILE))
+    let comparison = std::fs::read(directory.join(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
         .and_then(|messages| find_replay_difference(spec, seed, &messages));
-    let warning = replay_differs_warning(match difference {
-        Ok(difference) => difference?,
+    let difference = match comparison {
+        Ok(None) => return None,
+        Ok(Some(difference)) => difference,
         Err(error) if error.is::<Interrupted>() => return None,
         Err(error) => format!("the two could not be compared: {error:#}"),
-    });
+    };
+    let warning = replay_differs_warning(difference);
     console.warning(&format!(
         "The replay differs from the first run: {}\n{WHY_REPLAYS_DIFFER}",
         warning.first

@@ -91,13 +91,12 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
         && result.has_failed()
     {
         spec.monitor.publish(result.clone());
-        let difference = match find_replay_difference(spec, seed, &messages) {
-            Err(error) if error.is::<Interrupted>() => None,
-            difference => difference?,
-        };
-        result
-            .warnings
-            .extend(difference.map(replay_differs_warning));
+        match find_replay_difference(spec, seed, &messages) {
+            Ok(Some(difference)) => result.warnings.push(replay_differs_warning(difference)),
+            Ok(None) => {}
+            Err(error) if error.is::<Interrupted>() => {}
+            Err(error) => return Err(error),
+        }
     }
     Ok(result)
 }
@@ -199,8 +198,9 @@ fn result_from_checkers(
     let fails_due_to_warnings =
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let mut result = RunResult::with_evidence(results, history, warnings, stacks);
-    let aside = result.aside.take().map(|headline| wrap_text(&headline, ""));
-    result.evidence.splice(..0, aside);
+    if let Some(headline) = result.aside.take() {
+        result.evidence.insert(0, wrap_text(&headline, ""));
+    }
     RunResult {
         denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),
         ..result

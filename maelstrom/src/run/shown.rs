@@ -101,7 +101,7 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
 
 fn can_shrink(spec: &TestSpec, run: &FinishedRun) -> bool {
     let has_failed = run.results.verdict() == Verdict::Invalid
-        || spec.config.is_simulated() && run.to_result().bug_warning().is_some();
+        || (spec.config.is_simulated() && run.to_result().bug_warning().is_some());
     has_failed && spec.session.cancellation.check().is_ok()
 }
 

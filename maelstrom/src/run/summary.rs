@@ -154,24 +154,16 @@ impl ConsoleSummary<'_> {
         } else {
             lines.extend(targets);
         }
-        let name = verdict.name().to_uppercase();
-        let refusals = [Refusals::count(self.run.history)];
-        lines.push(
-            match format_handler_problems(&self.warnings_without(Breach::causes), &refusals) {
-                Some(problems) if verdict == Verdict::Valid => {
-                    Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
-                }
-                _ => Line::colored(verdict_color(verdict), name),
-            },
-        );
-        lines.extend(
-            self.disagreement
-                .map(|disagreement| Line::colored(Color::Yellow, disagreement.to_string())),
-        );
+        lines.push(self.verdict_heading(verdict));
+        if let Some(disagreement) = self.disagreement {
+            lines.push(Line::colored(Color::Yellow, disagreement.to_string()));
+        }
         if Ending::of(self.results, self.run.warnings).conclusion() == Conclusion::Inconclusive {
             let warnings = self.run.warnings.to_vec();
             let doubt = RunResult::from_results(self.results, self.run.history, warnings).cause();
-            lines.extend(doubt.map(|text| Line::colored(Color::Yellow, text)));
+            if let Some(doubt) = doubt {
+                lines.push(Line::colored(Color::Yellow, doubt));
+            }
         }
         let used: usize = lines
             .iter()
@@ -182,6 +174,18 @@ impl ConsoleSummary<'_> {
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
         lines.extend(tail);
         lines
+    }
+
+    /// Returns the verdict in capitals. For a valid run, the line also names any handler problems.
+    fn verdict_heading(&self, verdict: Verdict) -> Line {
+        let name = verdict.name().to_uppercase();
+        let refusals = [Refusals::count(self.run.history)];
+        match format_handler_problems(&self.warnings_without(Breach::causes), &refusals) {
+            Some(problems) if verdict == Verdict::Valid => {
+                Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
+            }
+            _ => Line::colored(verdict_color(verdict), name),
+        }
     }
 
     /// Returns the run's warnings, except for those that have this relation to a protocol error.
@@ -199,6 +203,34 @@ impl ConsoleSummary<'_> {
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
+        let mut texts = self.warning_lines();
+        if verdict != Verdict::Valid {
+            texts.push(self.next_step_line());
+        }
+        if let Some(command) = self.run.command {
+            texts.push(format!("repeat: {command}"));
+        }
+        if let Some(page) = &self.page {
+            texts.push(format!("page:   {}", page.display()));
+        } else if let Some(directory) = self.directory {
+            texts.push(format!("files:  {}", directory.display()));
+        }
+
+        let mut lines: Vec<Line> = texts.into_iter().map(Line::plain).collect();
+        let (notice, mut last_line) = verdict_lines(verdict, self.missed_bug(), self.last_line);
+        if verdict == Verdict::Valid && self.disagreement.is_some() {
+            last_line = format!("Eddy's verdict on the history: {}", verdict_line(verdict));
+        }
+        if let Some(notice) = notice {
+            lines.push(Line::colored(Color::Red, notice));
+        }
+        lines.push(Line::plain(last_line));
+        lines
+    }
+
+    /// Returns the first [`WARNINGS_MAX`] warnings that the explanation does not cover, and a count
+    /// of the rest.
+    fn warning_lines(&self) -> Vec<String> {
         let covered = self.results.covered_warnings(self.stacks);
         let mut warnings = self.warnings_without(Breach::covers);
         warnings.retain(|warning| !covered.contains(&warning.kind));
@@ -208,8 +240,9 @@ impl ConsoleSummary<'_> {
             self.results.remarks(),
         ]
         .concat();
-        let shown_warnings = warnings.iter().take(WARNINGS_MAX);
-        let mut lines: Vec<String> = shown_warnings
+        let mut lines: Vec<String> = warnings
+            .iter()
+            .take(WARNINGS_MAX)
             .map(|warning| truncate_line(&format!("warning: {warning}")))
             .collect();
         let hidden_count = warnings.len().saturating_sub(WARNINGS_MAX);
@@ -218,41 +251,28 @@ impl ConsoleSummary<'_> {
                 "… and {hidden_count} more warnings, in results.json"
             ));
         }
-        if verdict != Verdict::Valid {
-            let program = own_program_name();
-            let logs = self.directory.map(|directory| {
-                let logs = directory.join("node-logs");
-                let has_messages = [MESSAGES_FILE, NET_JOURNAL]
-                    .iter()
-                    .any(|name| directory.join(name).exists());
-                // An exchange ends with its own command.
-                let messages = if has_messages && self.results.exchange().filter().is_none() {
-                    format!("; {program} messages {}", directory.display())
-                } else {
-                    String::new()
-                };
-                format!("; node logs: {}{messages}", logs.display())
-            });
-            lines.push(format!(
-                "next:   {program} workloads {} (what the checker requires){}",
-                self.run.workload.name(),
-                logs.unwrap_or_default()
-            ));
-        }
-        lines.extend(self.run.command.map(|command| format!("repeat: {command}")));
-        let page = self.page.as_ref().map(|page| page.display());
-        lines.extend(page.map(|page| format!("page:   {page}")));
-        if let (None, Some(directory)) = (&self.page, self.directory) {
-            lines.push(format!("files:  {}", directory.display()));
-        }
-        let mut lines: Vec<Line> = lines.into_iter().map(Line::plain).collect();
-        let (notice, mut last_line) = verdict_lines(verdict, self.missed_bug(), self.last_line);
-        if verdict == Verdict::Valid && self.disagreement.is_some() {
-            last_line = format!("Eddy's verdict on the history: {}", verdict_line(verdict));
-        }
-        lines.extend(notice.map(|text| Line::colored(Color::Red, text)));
-        lines.push(Line::plain(last_line));
         lines
+    }
+
+    /// Returns the line that suggests where to look after a failure.
+    fn next_step_line(&self) -> String {
+        let program = own_program_name();
+        let mut line = format!(
+            "next:   {program} workloads {} (what the checker requires)",
+            self.run.workload.name()
+        );
+        let Some(directory) = self.directory else {
+            return line;
+        };
+        line += &format!("; node logs: {}", directory.join("node-logs").display());
+        let has_messages = [MESSAGES_FILE, NET_JOURNAL]
+            .iter()
+            .any(|name| directory.join(name).exists());
+        // An exchange ends with its own command.
+        if has_messages && self.results.exchange().filter().is_none() {
+            line += &format!("; {program} messages {}", directory.display());
+        }
+        line
     }
 
     /// Returns a warning that proves a bug (such as two leaders in one term), unless the verdict is
@@ -298,30 +318,26 @@ impl ConsoleSummary<'_> {
             return lines;
         }
         lines.extend(self.last_adversary_moves());
-        let used: usize = lines.iter().map(|line| height(line)).sum();
-        let mut room = lines_left.saturating_sub(used);
+        let room = lines_left.saturating_sub(total_height(&lines));
+        lines.extend(self.checker_report(room));
+        lines
+    }
+
+    /// Returns the checkers' reports, cut off to fit in `room` lines of a terminal.
+    fn checker_report(&self, mut room: usize) -> Vec<String> {
         let reasons = self.results.reasons().unwrap_or_default();
-        let mut report: Vec<String> = reasons.lines().map(truncate_line).collect();
+        let mut lines: Vec<String> = reasons.lines().map(truncate_line).collect();
+        let whole_count = lines.len();
         if self.results.diagnosis().is_none() {
-            room = room.max(
-                report
-                    .iter()
-                    .take(REPORT_LINES_MIN)
-                    .map(|line| height(line))
-                    .sum(),
-            );
+            room = room.max(total_height(&lines[..whole_count.min(REPORT_LINES_MIN)]));
         }
-        let whole_count = report.len();
-        // The last line says how many are missing.
-        while !report.is_empty()
-            && report.iter().map(|line| height(line)).sum::<usize>()
-                + usize::from(report.len() < whole_count)
-                > room
-        {
-            report.pop();
+        if total_height(&lines) > room {
+            // Leave room for one more line, which says how many are missing.
+            while !lines.is_empty() && total_height(&lines) >= room {
+                lines.pop();
+            }
         }
-        let hidden_count = whole_count - report.len();
-        lines.extend(report);
+        let hidden_count = whole_count - lines.len();
         if hidden_count > 0 {
             let place = match self.page {
                 Some(_) => "on the page",
@@ -338,19 +354,42 @@ impl ConsoleSummary<'_> {
     /// Returns a heading and the adversary's last few moves. Omits any move that came after the last event in Eddy's
     /// diagnosis of the anomaly.
     fn last_adversary_moves(&self) -> Vec<String> {
-        let events = self
+        let end_time = self
             .results
             .diagnosis()
-            .into_iter()
-            .flat_map(|diagnosis| &diagnosis.events);
-        let end_time = events.map(|event| event.at).max();
+            .and_then(|diagnosis| diagnosis.events.iter().map(|event| event.at).max());
+        let Some(end_time) = end_time else {
+            return Vec::new();
+        };
         let mut moves = eddy_harness::trace::adversary_moves(self.run.history);
-        moves.retain(|adversary_move| Some(adversary_move.at) <= end_time);
+        moves.retain(|adversary_move| adversary_move.at <= end_time);
+        if moves.is_empty() {
+            return Vec::new();
+        }
         let recent_moves = &moves[moves.len().saturating_sub(MOVES_MAX)..];
-        let heading =
-            (!recent_moves.is_empty()).then(|| "The adversary's last moves until then:".to_owned());
-        let lines = recent_moves.iter().map(ToString::to_string);
-        heading.into_iter().chain(lines).collect()
+        let mut lines = vec!["The adversary's last moves until then:".to_owned()];
+        lines.extend(recent_moves.iter().map(ToString::to_string));
+        lines
+    }
+
+    /// Returns the part of the metrics line that gives the share of successful operations.
+    fn availability_clause(&self, ok_fraction: f64) -> String {
+        let stats = self.results.stats();
+        let mut text = format!(", {}% ok", rounded(100.0 * ok_fraction));
+        // The Kafka workload crashes its clients on purpose. Those `crash` operations lower the
+        // percentage of ok operations, but do not indicate a problem in the nodes.
+        let crashes = stats.by_f.get("crash").map_or(0, |crashes| crashes.total());
+        if crashes > 0 && crashes == stats.overall.total() - stats.overall.ok {
+            text += " (the rest are planned client crashes)";
+        }
+        if let Some(required) = self.results.availability().required {
+            let percent = match required {
+                Availability::Total => 100.0,
+                Availability::Fraction(fraction) => 100.0 * fraction,
+            };
+            text += &format!(" ({}% required)", rounded(percent));
+        }
+        text
     }
 
     /// Returns the metrics of the run, in one line.
@@ -360,25 +399,7 @@ impl ConsoleSummary<'_> {
         let edn = self.results.to_edn();
         let number_at = |path| value_at(&edn, path)?.as_number();
         if let Some(ok_fraction) = number_at("availability ok-fraction") {
-            text += &format!(", {}% ok", rounded(100.0 * ok_fraction));
-            // The Kafka workload crashes its clients on purpose. Those `crash` operations lower the percentage of ok
-            // operations, but do not indicate a problem in the nodes.
-            let crashes = self
-                .results
-                .stats()
-                .by_f
-                .get("crash")
-                .map_or(0, |crashes| crashes.total());
-            if crashes > 0 && crashes == stats.total() - stats.ok {
-                text += " (the rest are planned client crashes)";
-            }
-            if let Some(required) = self.results.availability().required {
-                let percent = match required {
-                    Availability::Total => 100.0,
-                    Availability::Fraction(fraction) => 100.0 * fraction,
-                };
-                text += &format!(" ({}% required)", rounded(percent));
-            }
+            text += &self.availability_clause(ok_fraction);
         }
         if let Some(msgs_per_op) = number_at("net servers msgs-per-op") {
             let msgs_per_op = rounded(msgs_per_op);
@@ -393,7 +414,7 @@ impl ConsoleSummary<'_> {
         }
         // The *stable latency* of a value is the time from its acknowledgment until it appears in all later reads.
         let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
-        if number_at("workload lost-count") > Some(0.0) {
+        if number_at("workload lost-count").is_some_and(|count| count > 0.0) {
             text += "; no stable latency, because values were lost";
         } else if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
@@ -428,24 +449,22 @@ pub fn verdict_lines(
     style: LastLine,
 ) -> (Option<String>, String) {
     let line = verdict_line(verdict);
-    match (bug, style) {
-        (_, LastLine::Denied) if verdict == Verdict::Valid => (
-            bug.map(bug_line),
-            "FAILED: the history is valid, but --deny-warnings allows no warning.".to_owned(),
-        ),
-        (None, _) => (None, line.to_owned()),
-        (Some(bug), LastLine::Attributed) => (
-            Some(bug_line(bug)),
-            format!("Maelstrom's verdict, which misses that bug: {line}"),
-        ),
-        (Some(bug), _) => {
-            let notice = format!(
-                "BUG: the warning about {} proves a bug. The last line is only Maelstrom's verdict.",
-                bug.kind.label()
-            );
-            (Some(notice), line.to_owned())
-        }
+    if style == LastLine::Denied && verdict == Verdict::Valid {
+        let denial = "FAILED: the history is valid, but --deny-warnings allows no warning.";
+        return (bug.map(bug_line), denial.to_owned());
     }
+    let Some(bug) = bug else {
+        return (None, line.to_owned());
+    };
+    if style == LastLine::Attributed {
+        let attributed = format!("Maelstrom's verdict, which misses that bug: {line}");
+        return (Some(bug_line(bug)), attributed);
+    }
+    let notice = format!(
+        "BUG: the warning about {} proves a bug. The last line is only Maelstrom's verdict.",
+        bug.kind.label()
+    );
+    (Some(notice), line.to_owned())
 }
 
 /// Returns the line that Maelstrom prints last for this verdict. Users' scripts search for this line.
@@ -465,9 +484,11 @@ fn verdict_color(verdict: Verdict) -> Color {
     }
 }
 
-/// Returns the number of lines that a text takes in a terminal.
-fn height(text: &str) -> usize {
-    text.lines()
+/// Returns the number of lines that these texts take in a terminal.
+fn total_height(texts: &[String]) -> usize {
+    texts
+        .iter()
+        .flat_map(|text| text.lines())
         .map(|line| line.chars().count().div_ceil(LINE_WIDTH).max(1))
         .sum()
 }

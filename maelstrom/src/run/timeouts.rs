@@ -12,7 +12,8 @@ use crate::spec::RunPlan;
 pub(super) fn stacks_at_timeout(run: &FinishedRun, plan: &RunPlan<'_>) -> Option<Stacks> {
     let mut watch = TimeoutWatch::new(&run.results, &run.stacks)?;
     let is_simulated = plan.test.config.is_simulated();
-    // A request that is never answered still waits at the end, which saves the user's time.
+    // The handler of an unanswered request is still waiting at the end of the run. If the final
+    // stacks show it, the user need not wait for a second run in real time.
     if !is_simulated && !run.results.stack_lines(&run.stacks).is_empty() {
         return None;
     }
@@ -30,6 +31,8 @@ pub(super) fn stacks_at_timeout(run: &FinishedRun, plan: &RunPlan<'_>) -> Option
     };
     plan.execute(plan.replay_plan(), &mut *host, &mut watch);
     host.suspend();
-    plan.test.session.cancellation.check().ok()?;
+    if plan.test.session.cancellation.check().is_err() {
+        return None;
+    }
     watch.ask_for_stacks(&mut *host, &plan.settings.nodes)
 }

@@ -20,40 +20,45 @@ pub(super) fn summarize_by_kind(warnings: &[Warning], headline: &str) -> Vec<Str
         let key = (!is_severe, warning.kind);
         kinds.entry(key).or_default().push(warning);
     }
-    let lines = kinds.into_iter().map(|((_, kind), warnings)| {
-        let total: u64 = warnings.iter().map(|warning| warning.count).sum();
-        let nodes: Vec<&str> = warnings
-            .iter()
-            .filter_map(|warning| warning.node.as_deref())
-            .collect();
-        let node_list = match nodes.len() {
-            0 => String::new(),
-            1..=MAX_LISTED_NODES => format!(" ({})", nodes.join(", ")),
-            node_count => format!(
-                " ({} and {} other nodes)",
-                nodes[..MAX_LISTED_NODES - 1].join(", "),
-                node_count - MAX_LISTED_NODES + 1
-            ),
-        };
-        if warnings
-            .iter()
-            .any(|warning| headline.contains(&warning.first))
-        {
-            return format!("{}: {total}{node_list}", kind.label());
+    kinds
+        .into_iter()
+        .map(|((_, kind), warnings)| summarize_kind(kind, &warnings, headline))
+        .collect()
+}
+
+/// Returns the line for a nonempty list of warnings of one kind.
+fn summarize_kind(kind: WarningKind, warnings: &[&Warning], headline: &str) -> String {
+    let total: u64 = warnings.iter().map(|warning| warning.count).sum();
+    let nodes: Vec<&str> = warnings
+        .iter()
+        .filter_map(|warning| warning.node.as_deref())
+        .collect();
+    let counts = format!("{}: {total}{}", kind.label(), node_list(&nodes));
+    let is_in_headline = warnings
+        .iter()
+        .any(|warning| headline.contains(&warning.first));
+    if is_in_headline {
+        return counts;
+    }
+    // Each node has its own first occurrence, and their order is not known.
+    let example = if nodes.len() > 1 {
+        "For example"
+    } else {
+        "The first"
+    };
+    format!("{counts}. {example}: {}", warnings[0].first)
+}
+
+/// Formats node names in parentheses, with a leading space. A long list is abbreviated.
+fn node_list(nodes: &[&str]) -> String {
+    match nodes.len() {
+        0 => String::new(),
+        1..=MAX_LISTED_NODES => format!(" ({})", nodes.join(", ")),
+        _ => {
+            let (named, others) = nodes.split_at(MAX_LISTED_NODES - 1);
+            format!(" ({} and {} other nodes)", named.join(", "), others.len())
         }
-        // Each node has its own first occurrence, and their order is not known.
-        let example = if nodes.len() > 1 {
-            "For example"
-        } else {
-            "The first"
-        };
-        format!(
-            "{}: {total}{node_list}. {example}: {}",
-            kind.label(),
-            warnings[0].first
-        )
-    });
-    lines.collect()
+    }
 }
 
 #[cfg(test)]

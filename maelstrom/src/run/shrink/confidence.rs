@@ -1,5 +1,8 @@
 //! Estimates a test's failure rate from a few runs, as a lower confidence bound.
 
+/// Each step halves the interval that contains the bound.
+const BISECTION_STEPS: u32 = 60;
+
 /// Returns the Clopper-Pearson (1934) lower bound on the probability that a run fails, given that `failures` out of
 /// `trials` runs failed. The confidence level is `1 - alpha`.
 ///
@@ -7,7 +10,7 @@
 /// `alpha`. The function uses bisection to find the greatest bound with this property.
 pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
-    for _ in 0..60 {
+    for _ in 0..BISECTION_STEPS {
         let middle = (low + high) / 2.0;
         if probability_of_at_least(failures, trials, middle) <= alpha {
             low = middle;

@@ -72,29 +72,12 @@ pub fn shrink_real_time(
     ));
     // The candidates that failed often enough, from largest to smallest.
     let mut kept_candidates: Vec<KeptCandidate> = Vec::new();
-    'search: loop {
-        for (change, options) in
-            smaller_tests(kept_candidates.last().map_or(spec, |last| &last.spec))
-        {
-            let Ok(candidate) = options.resolve(workbench) else {
-                continue;
-            };
-            // There must be enough time for this candidate's runs, plus at least one confirmation run.
-            if !search.has_time_for(REQUIRED_FAILURES + 1) {
-                break 'search;
-            }
-            let trials = search.run_trials(&candidate);
-            print_progress(&format!("{change}: {}", trials.summary()));
-            if trials.has_enough_failures() {
-                search.run_duration = trials.longest_duration;
-                kept_candidates.push(KeptCandidate {
-                    spec: candidate,
-                    trials,
-                });
-                continue 'search;
-            }
+    loop {
+        let smallest = kept_candidates.last().map_or(spec, |last| &last.spec);
+        match search.find_smaller(smallest, workbench) {
+            Some(candidate) => kept_candidates.push(candidate),
+            None => break,
         }
-        break;
     }
     let confirmed_candidate = confirm_smallest(kept_candidates, |candidate| {
         search.run_duration = candidate.trials.longest_duration;
@@ -193,6 +176,30 @@ impl Search {
             && Instant::now() + self.run_duration * runs as u32 <= self.deadline
     }
 
+    /// Returns the first test smaller than `spec` that fails often enough. Returns `None` if there
+    /// is no such test, or if time runs out.
+    fn find_smaller(&mut self, spec: &TestSpec, workbench: &Workbench) -> Option<KeptCandidate> {
+        for (change, options) in smaller_tests(spec) {
+            let Ok(candidate) = options.resolve(workbench) else {
+                continue;
+            };
+            // There must be time for this candidate's runs, plus at least one confirmation run.
+            if !self.has_time_for(REQUIRED_FAILURES + 1) {
+                return None;
+            }
+            let trials = self.run_trials(&candidate);
+            print_progress(&format!("{change}: {}", trials.summary()));
+            if trials.has_enough_failures() {
+                self.run_duration = trials.longest_duration;
+                return Some(KeptCandidate {
+                    spec: candidate,
+                    trials,
+                });
+            }
+        }
+        None
+    }
+
     /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times. Stops early if the remaining trials are too
     /// few to produce that many failures.
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
@@ -226,14 +233,16 @@ impl Search {
     /// Returns a line with the outcome of the search and the confidence bound on the failure rate.
     fn outcome_message(&self, trials: &Trials, found_smaller_test: bool) -> String {
         let runs = counted(self.total_runs as usize, "run");
-        let mut outcome = match (found_smaller_test, self.total_runs) {
-            (true, _) => format!("SHRUNK in {runs}."),
-            (false, 0) => format!(
+        let mut outcome = if found_smaller_test {
+            format!("SHRUNK in {runs}.")
+        } else if self.total_runs == 0 {
+            format!(
                 "NOT SHRUNK: there was no time to try smaller tests, since a run takes {:.0} s; allow more \
                  with --shrink-for.",
                 self.run_duration.as_secs_f64()
-            ),
-            (false, _) => format!("NOT SHRUNK: no smaller test failed often enough, in {runs}."),
+            )
+        } else {
+            format!("NOT SHRUNK: no smaller test failed often enough, in {runs}.")
         };
         if self.cancellation.check().is_err() {
             outcome += " The search was interrupted.";
