@@ -43,7 +43,10 @@ impl Announcer {
         let (key, failure) = self.failures.first_key_value()?;
         let is_due = unchecked.is_none_or(|unchecked| unchecked > *key)
             || failure.known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS;
-        self.announced = is_due.then_some((*key, failure.seed));
-        is_due.then_some(&failure.line)
+        if !is_due {
+            return None;
+        }
+        self.announced = Some((*key, failure.seed));
+        Some(&failure.line)
     }
 }

@@ -35,11 +35,12 @@ impl Job {
             _ => self.purpose.perform(spec, seed, is_first_run),
         };
         let mut result = match attempt {
+            Ok(result) => result,
             Err(error) if error.is::<Interrupted>() => return None,
             Err(error) if self.bench == Bench::Maelstrom => {
                 RunResult::from_failure(&error).excuse(Ending::HarnessError)
             }
-            attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
+            Err(error) => run::result_from_error(spec, seed, &error),
         };
         if self.bench != Bench::Simulated {
             result.load = result
@@ -68,8 +69,9 @@ impl Job {
         let mut line = status.interruption()?;
         if let Some(run) = &unfinished {
             // The run's own thread writes its verdict under the same lock.
-            let _ =
-                Interrupts::watch().map(|interrupts| interrupts.run_uninterrupted(|| run.store()));
+            if let Ok(interrupts) = Interrupts::watch() {
+                interrupts.run_uninterrupted(|| run.store());
+            }
             let eddy = own_program_name();
             let path = run.directory.display();
             line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
@@ -87,11 +89,12 @@ impl Job {
 
     /// Returns whether the result of a run counts although the run was canceled before it ended.
     pub(super) fn outlasts(&self, reason: CancelReason, result: &RunResult) -> bool {
-        // A run that is shown has already printed its result, and the exit code must agree with that output. In a
-        // real-time search, the run that has canceled the others may be the last to end.
-        if matches!(self.purpose, Purpose::Show(..))
-            || reason == CancelReason::EnoughFailures && result.has_bug()
-        {
+        // A run that is shown has already printed its result, and the exit code must agree with it.
+        if matches!(self.purpose, Purpose::Show(..)) {
+            return true;
+        }
+        // In a real-time search, the run that has canceled the others may be the last to end.
+        if reason == CancelReason::EnoughFailures && result.has_bug() {
             return true;
         }
         // The cancellation itself causes this warning.

@@ -154,38 +154,49 @@ impl<'a> Board<'a> {
 impl State<'_> {
     /// Announces the first failure of the command, and removes the runs that have ended.
     fn update(&mut self) {
-        let has_ended = |run: &ActiveRun<'_>| run.monitor.status().has_ended;
         // A run publishes its result before it ends, so none of these results can be missed.
-        let ended = self.active.iter().filter(|(_, run)| has_ended(run));
-        let ended = Vec::from_iter(ended.map(|(key, _)| *key));
+        let ended: Vec<RunKey> = self
+            .active
+            .iter()
+            .filter(|(_, run)| run.monitor.status().has_ended)
+            .map(|(key, _)| *key)
+            .collect();
         if self.announcer.announced.is_none() {
             self.announce_failure();
         }
-        for run in ended.iter().filter_map(|key| self.active.remove(key)) {
-            self.finished_count += u64::from(!run.is_replay);
+        for key in ended {
+            if let Some(run) = self.active.remove(&key)
+                && !run.is_replay
+            {
+                self.finished_count += 1;
+            }
         }
     }
 
     fn announce_failure(&mut self) {
-        let mut unchecked = None;
+        let mut first_unchecked = None;
         for (key, run) in self.active.iter().filter(|(_, run)| !run.is_replay) {
             let is_visible = run.is_visible(self.preferences);
             let mut status = run.monitor.status();
             let is_news = std::mem::take(&mut status.has_news);
-            match &status.checked {
-                Some(result) if is_news && is_visible => {
-                    let mut jobs = run.jobs.iter();
-                    if let Some(line) =
-                        jobs.find_map(|job| failure_line(job, run.seed, result, self.preferences))
-                    {
-                        self.announcer.add(*key, run.seed, line);
-                    }
+            let Some(result) = &status.checked else {
+                if !status.has_ended && first_unchecked.is_none() {
+                    first_unchecked = Some(*key);
                 }
-                None if !status.has_ended => unchecked = unchecked.or(Some(*key)),
-                _ => {}
+                continue;
+            };
+            if !is_news || !is_visible {
+                continue;
+            }
+            let line = run
+                .jobs
+                .iter()
+                .find_map(|job| failure_line(job, run.seed, result, self.preferences));
+            if let Some(line) = line {
+                self.announcer.add(*key, run.seed, line);
             }
         }
-        if let Some(line) = self.announcer.take_due(unchecked) {
+        if let Some(line) = self.announcer.take_due(first_unchecked) {
             progress::print_above(line);
         }
     }
@@ -203,9 +214,13 @@ impl State<'_> {
             None => counted(finished_count as usize, "run"),
         };
         let message = format!("{finished} finished; now {description}");
-        let unfinished_runs = self.active.values().filter(|run| !run.is_replay);
-        let fractions = unfinished_runs.map(|run| run.monitor.status().fraction());
-        let steps = (finished_count as f64 + fractions.sum::<f64>()) * STEPS_PER_RUN as f64;
+        let partial_runs: f64 = self
+            .active
+            .values()
+            .filter(|run| !run.is_replay)
+            .map(|run| run.monitor.status().fraction())
+            .sum();
+        let steps = (finished_count as f64 + partial_runs) * STEPS_PER_RUN as f64;
         self.bar.set_position(steps as u64);
         self.bar.set_message(message.clone());
 

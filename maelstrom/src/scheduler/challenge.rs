@@ -46,33 +46,35 @@ impl Challenge {
             task.purpose = Purpose::Assess(Storage::FirstAndFailed);
             Ok(task)
         };
-        let mut tasks: Vec<Task> = self.suites.iter().map(build_task).collect::<Result<_>>()?;
-        if !overrides.swarm {
-            return Ok(tasks
-                .into_iter()
-                .map(|task| task.with_overrides(overrides.clone()))
-                .collect());
+        let tasks: Vec<Task> = self.suites.iter().map(build_task).collect::<Result<_>>()?;
+        if overrides.swarm {
+            return Ok(vec![self.swarm_task(tasks, overrides, workbench)?]);
         }
-        let conflicts = [
-            (
-                overrides.test_count.is_some(),
-                "--test-count",
-                "--seeds sets the number of runs",
-            ),
-            (
-                overrides.nemesis_interval.is_some(),
-                "--nemesis-interval",
-                "each seed chooses the times of its faults",
-            ),
-            (
-                overrides.shrunk.is_some() && overrides.seed.is_none(),
-                "--shrunk",
-                "run the replay command that --shrink printed",
-            ),
-        ];
-        for (is_set, name, advice) in conflicts {
-            ensure!(!is_set, "{name} cannot be used with a swarm: {advice}");
-        }
+        Ok(tasks
+            .into_iter()
+            .map(|task| task.with_overrides(overrides.clone()))
+            .collect())
+    }
+
+    /// Returns the swarm that replaces `tasks`, the tasks of this challenge's suites.
+    fn swarm_task(
+        &self,
+        mut tasks: Vec<Task>,
+        overrides: &TestConfig,
+        workbench: &Workbench,
+    ) -> Result<Task> {
+        ensure!(
+            overrides.test_count.is_none(),
+            "--test-count cannot be used with a swarm: --seeds sets the number of runs"
+        );
+        ensure!(
+            overrides.nemesis_interval.is_none(),
+            "--nemesis-interval cannot be used with a swarm: each seed chooses the times of its faults"
+        );
+        ensure!(
+            overrides.shrunk.is_none() || overrides.seed.is_some(),
+            "--shrunk cannot be used with a swarm: run the replay command that --shrink printed"
+        );
         // A swarm uses only one suite. If several parts of a challenge are selected, such as 3a to 3e, use the last
         // part, which has the strictest requirements.
         let task = tasks.remove(tasks.len() - 1);
@@ -86,11 +88,7 @@ impl Challenge {
         let is_workload_name = workbench.workloads.find(&self.name).is_ok();
         let must_tolerate_partitions =
             is_workload_name || task.suite.inherits_partition_tolerance();
-        Ok(vec![task.into_search(
-            must_tolerate_partitions,
-            overrides.clone(),
-            workbench,
-        )?])
+        task.into_search(must_tolerate_partitions, overrides.clone(), workbench)
     }
 }
 

@@ -86,18 +86,21 @@ impl HarnessChoice {
         if benches.contains(&Bench::Simulated) {
             SupervisedHost::check_available()?;
         }
-        let maelstrom = benches
-            .contains(&Bench::Maelstrom)
-            .then(|| require_maelstrom(tasks));
-        let jobs = tasks.iter().flat_map(|task| {
-            benches
-                .iter()
-                .map(|bench| Job::new(task, *bench, &preferences, workbench))
-        });
+        let maelstrom = if benches.contains(&Bench::Maelstrom) {
+            Some(require_maelstrom(tasks)?)
+        } else {
+            None
+        };
+        let mut jobs = Vec::new();
+        for task in tasks {
+            for &bench in benches {
+                jobs.push(Job::new(task, bench, &preferences, workbench)?);
+            }
+        }
         Ok(HarnessChoice {
             announcement: announce_request(tasks, &preferences),
-            maelstrom: maelstrom.transpose()?,
-            jobs: jobs.collect::<Result<_>>()?,
+            maelstrom,
+            jobs,
             cancellation: workbench.session.cancellation.clone(),
             preferences,
         })
@@ -109,19 +112,23 @@ impl HarnessChoice {
         preferences: RunPreferences,
         workbench: &Workbench,
     ) -> Result<HarnessChoice> {
-        let maelstrom = default_maelstrom(tasks, &preferences)?;
+        let default = default_harness(tasks, &preferences)?;
         let simulation_check = SupervisedHost::check_available();
         let fallback = if simulation_check.is_ok() {
             Bench::Simulated
         } else {
             Bench::Eddy
         };
-        let announcement = match (&maelstrom, simulation_check) {
-            (Ok(maelstrom), _) => announce_maelstrom(maelstrom, tasks),
-            (Err(reason), simulation_check) => announce_eddy(reason.as_deref(), simulation_check),
+        let (announcement, maelstrom) = match default {
+            DefaultHarness::Maelstrom(maelstrom) => {
+                (announce_maelstrom(&maelstrom, tasks), Some(maelstrom))
+            }
+            DefaultHarness::Eddy { reason } => {
+                (announce_eddy(reason.as_deref(), simulation_check), None)
+            }
         };
         let build_job = |task| {
-            let uses_maelstrom = maelstrom.is_ok() && unsupported_reason(task).is_none();
+            let uses_maelstrom = maelstrom.is_some() && unsupported_reason(task).is_none();
             let bench = if uses_maelstrom {
                 Bench::Maelstrom
             } else {
@@ -132,7 +139,7 @@ impl HarnessChoice {
         Ok(HarnessChoice {
             announcement,
             jobs: tasks.iter().map(build_job).collect::<Result<_>>()?,
-            maelstrom: maelstrom.ok(),
+            maelstrom,
             cancellation: workbench.session.cancellation.clone(),
             preferences,
         })
@@ -210,16 +217,24 @@ fn simulation_reason(task: &Task) -> Option<String> {
     })
 }
 
-/// Decides whether Maelstrom is the default harness. Returns `Ok(Ok(installation))` if it is, and `Ok(Err(reason))` if
-/// Eddy should run the tasks instead. The reason is `None` for a command that never prefers Maelstrom. Returns `Err` if
-/// the user has configured Maelstrom but it cannot run.
-fn default_maelstrom(
-    tasks: &[Task],
-    preferences: &RunPreferences,
-) -> Result<Result<Maelstrom, Option<String>>> {
-    let prefer_eddy = |reason: &str| Ok(Err(Some(reason.to_owned())));
+/// The harness that runs the tasks if the user has not requested one.
+enum DefaultHarness {
+    Maelstrom(Maelstrom),
+    Eddy {
+        /// Why Maelstrom is not used, or `None` for a command that never prefers Maelstrom.
+        reason: Option<String>,
+    },
+}
+
+/// Chooses between Maelstrom and Eddy. Fails if the user's configured Maelstrom cannot run.
+fn default_harness(tasks: &[Task], preferences: &RunPreferences) -> Result<DefaultHarness> {
+    let prefer_eddy = |reason: &str| {
+        Ok(DefaultHarness::Eddy {
+            reason: Some(reason.to_owned()),
+        })
+    };
     if !preferences.may_take_minutes {
-        return Ok(Err(None));
+        return Ok(DefaultHarness::Eddy { reason: None });
     }
     if tasks.iter().any(|task| task.config.crashes.is_some()) {
         return prefer_eddy("only Eddy has --crashes");
@@ -253,7 +268,7 @@ fn default_maelstrom(
         return prefer_eddy(reason);
     }
     match maelstrom.check_tools(workloads(tasks)) {
-        Ok(()) => Ok(Ok(maelstrom)),
+        Ok(()) => Ok(DefaultHarness::Maelstrom(maelstrom)),
         Err(missing_tools) if maelstrom.origin == Origin::EnvVar => Err(missing_tools.to_error()),
         Err(missing_tools) => prefer_eddy(&missing_tools.description()),
     }

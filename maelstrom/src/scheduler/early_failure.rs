@@ -1,4 +1,5 @@
-//! Words the line that announces a failure before the other runs, the explanation and the report are finished.
+//! Formats the line that announces a failure before the other runs, the explanation and the report
+//! are finished.
 
 use std::slice;
 
@@ -66,7 +67,9 @@ pub(super) fn other_failure_line(
 
 /// Describes the bug that a run has shown, if any, with totals for the whole run. Its cause is left to the explanation.
 fn describe_bug(result: &RunResult) -> Option<String> {
-    result.bug_reason()?;
+    if !result.has_bug() {
+        return None;
+    }
     if let Some(breach) = &result.breach {
         return Some(breach.headline.clone());
     }

@@ -22,6 +22,9 @@ use crate::suite::{GoalPolicy, Suite};
 /// acknowledgments on a grid topology takes 56 msgs/op.
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
+/// The seed count of a job that runs until its time limit.
+const UNLIMITED_SEEDS: u64 = u64::MAX;
+
 /// How long a simulated swarm keeps starting new runs. There is no time limit if the user specifies the seeds.
 const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 
@@ -90,24 +93,7 @@ impl Job {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
-        // Use several seeds only if the suite looks for bugs. A suite does so if it is a challenge, or if its
-        // performance goals are waived. All other suites just measure performance.
-        //
-        // This project's own solutions are an exception, because other tests already run them with many seeds. Here,
-        // they get several seeds only if the test has faults.
-        let needs_several_seeds = (suite.challenge.is_some()
-            || suite.goal_policy == GoalPolicy::Waived)
-            && !(suite.is_final_or_simple_solution && spec.config.faults().is_empty());
-        let (default_count, first_seed) = match (purpose, spec.config.seed) {
-            // As in Maelstrom, each run is different unless the user gives a seed.
-            (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),
-            (Purpose::Search(_), None) => (u64::MAX, None),
-            (_, None) if bench == Bench::Simulated && needs_several_seeds => {
-                (default_seed_count(&spec.settings), None)
-            }
-            (_, first_seed) => (1, first_seed),
-        };
-        let seeds = SeedList::of(&spec, default_count, first_seed).map_err(with_suite_name)?;
+        let seeds = choose_seeds(task, &spec, bench).map_err(with_suite_name)?;
         if seeds.iter(&spec).next().is_none() {
             skip_reason = Some("None of the seeds belongs to this shard (EDDY_SHARD).".to_owned());
         }
@@ -150,7 +136,7 @@ impl Job {
 
     /// Returns how long the job keeps starting new runs. Returns `None` if the job has a fixed number of seeds.
     pub fn time_limit(&self) -> Option<Duration> {
-        (self.seeds.count() == u64::MAX).then_some(match self.bench {
+        (self.seeds.count() == UNLIMITED_SEEDS).then_some(match self.bench {
             Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
             _ => REAL_TIME_SWARM_TIME_LIMIT,
         })
@@ -216,6 +202,34 @@ impl Job {
             && self.spec.config.deny_warnings == other.spec.config.deny_warnings
             && command_line_without_seed(&self.spec) == command_line_without_seed(&other.spec)
     }
+}
+
+/// Returns the seeds with which `task` runs on `bench`. `spec` is the task's resolved test.
+fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, String> {
+    if let Purpose::Show(..) = task.purpose {
+        // As in Maelstrom, each run is different unless the user gives a seed.
+        return SeedList::of(spec, 1, Some(spec.config.first_seed().0));
+    }
+    let default_count = if spec.config.seed.is_some() {
+        1
+    } else if matches!(task.purpose, Purpose::Search(_)) {
+        UNLIMITED_SEEDS
+    } else if bench == Bench::Simulated && needs_several_seeds(&task.suite, spec) {
+        default_seed_count(&spec.settings)
+    } else {
+        1
+    };
+    SeedList::of(spec, default_count, spec.config.seed)
+}
+
+/// Returns whether a suite looks for bugs, and therefore needs several seeds. A suite does so if it
+/// is a challenge, or if its performance goals are waived. All others just measure performance.
+fn needs_several_seeds(suite: &Suite, spec: &TestSpec) -> bool {
+    let looks_for_bugs = suite.challenge.is_some() || suite.goal_policy == GoalPolicy::Waived;
+    // Other tests already run this project's own solutions with many seeds. Here, they get several
+    // seeds only if the test has faults.
+    let is_covered = suite.is_final_or_simple_solution && spec.config.faults().is_empty();
+    looks_for_bugs && !is_covered
 }
 
 #[cfg(test)]

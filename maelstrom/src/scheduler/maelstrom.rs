@@ -101,13 +101,15 @@ impl Maelstrom {
 
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
-        // There is no telling when Maelstrom started the nodes.
-        let transcript = match build.check_unchanged().map_err(Into::into).and(output) {
-            Err(error) if error.is::<Interrupted>() => {
-                mark_as_interrupted(new_runs);
+        // Check the build again, because Eddy cannot know when Maelstrom started the nodes.
+        let transcript = match build.check_unchanged().map_err(Error::from).and(output) {
+            Ok(output) => Transcript::new(&output),
+            Err(error) => {
+                if error.is::<Interrupted>() {
+                    mark_as_interrupted(new_runs);
+                }
                 return Err(error);
             }
-            output => Transcript::new(&output?),
         };
         let run = transcript.find_own_run(new_runs)?;
 
@@ -327,10 +329,15 @@ pub(super) fn unsupported_feature(
     options: &TestConfig,
     has_fault: fn(&str) -> bool,
 ) -> Option<String> {
-    let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
-    let faults = options.faults().into_iter().filter(|name| !has_fault(name));
-    let unsupported: Vec<String> = workload.into_iter().chain(faults).collect();
-    (!unsupported.is_empty()).then(|| format!("Maelstrom has no {}", unsupported.join(", no ")))
+    let mut unsupported = Vec::new();
+    if !WORKLOADS.contains(&options.workload()) {
+        unsupported.push(options.workload().to_owned());
+    }
+    unsupported.extend(options.faults().into_iter().filter(|name| !has_fault(name)));
+    if unsupported.is_empty() {
+        return None;
+    }
+    Some(format!("Maelstrom has no {}", unsupported.join(", no ")))
 }
 
 /// Returns an error message if the test uses an option that only Eddy supports. Only the first such option is reported.

@@ -68,9 +68,11 @@ impl Purpose {
 
     /// Returns whether the task should stop after this run.
     pub(super) fn stops_after(&self, run: &RunResult) -> bool {
+        if run.ending() == Ending::HarnessError {
+            return true;
+        }
         let has_verdict = run.verdict().is_some();
         match self {
-            _ if run.ending() == Ending::HarnessError => true,
             Purpose::Assess(Storage::Everything) => run.has_failed_to_start,
             // Stop if the run aborted without a verdict. A program that makes a run abort is often very slow to test,
             // so further runs would waste time.
@@ -88,65 +90,85 @@ impl Purpose {
     /// Returns the indices of the failed or doubtful runs that should be stored. A survey stores the first run with each kind of
     /// failure, and with each kind of warning that proves a bug.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
-        let mut seen_kinds = BTreeSet::new();
-        let mut has_new_failure_kind = |run: &RunResult| {
-            let count_before = seen_kinds.len();
-            seen_kinds.extend(run.failure_kinds());
-            seen_kinds.extend(run.bug_warning().map(|bug| bug.kind.name().to_owned()));
-            seen_kinds.len() > count_before && run.has_bug()
-        };
         match self {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
             Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.notable_run_index()),
-            Purpose::Survey => (0..result.runs.len())
-                .filter(|index| has_new_failure_kind(&result.runs[*index]))
-                .collect(),
+            Purpose::Survey => first_run_of_each_failure_kind(&result.runs),
         }
     }
+}
+
+/// Returns the indices of the runs with a bug that show a kind of failure that no earlier run has.
+fn first_run_of_each_failure_kind(runs: &[RunResult]) -> Vec<usize> {
+    let mut seen_kinds = BTreeSet::new();
+    let mut indices = Vec::new();
+    for (index, run) in runs.iter().enumerate() {
+        let count_before = seen_kinds.len();
+        seen_kinds.extend(run.failure_kinds());
+        if let Some(bug) = run.bug_warning() {
+            seen_kinds.insert(bug.kind.name().to_owned());
+        }
+        if seen_kinds.len() > count_before && run.has_bug() {
+            indices.push(index);
+        }
+    }
+    indices
 }
 
 /// Replays a simulated run and stores the replay. Then copies the replay's directory path, evidence and explanation
 /// into `result`. The outcome in `result` never changes, even if the replay behaves differently or cannot be stored.
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
+        Ok(stored_run) => stored_run,
         Err(error) if error.is::<Interrupted>() => return,
-        attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
+        Err(error) => run::result_from_error(spec, seed, &error),
     };
-    // A program that is merely not deterministic keeps its report if it fails again.
-    let finding = |run: &RunResult| {
-        let problem = run.summary.clone().or_else(|| run.problem());
-        (problem, run.bug_warning().map(|warning| warning.kind))
-    };
-    let differs = stored_run.status() != result.status()
-        || spec.program().is_ok_and(|program| program.has_changed())
-            && finding(&stored_run) != finding(result);
     if stored_run.ending() == Ending::HarnessError {
         let problem = stored_run.reason();
         eprint_line(format_args!(
             "warning: seed {seed} has no report. {problem}"
         ));
-    } else if differs {
+    } else if replay_differs(spec, result, &stored_run) {
         let difference = "the replay for the report had another result.".to_owned();
         result
             .warnings
             .push(run::replay_differs_warning(difference));
     } else {
-        if result.warning(WarningKind::ReplayDiffers).is_none() {
-            result
-                .warnings
-                .extend(stored_run.warning(WarningKind::ReplayDiffers).cloned());
-        }
-        if stored_run.explanation.is_some() {
-            result.explanation = stored_run.explanation;
-            result.main_reason = stored_run.main_reason;
-        }
-        result.stall_headline = stored_run.stall_headline;
-        result.cause_name = stored_run.cause_name;
-        result.has_lock_wait = stored_run.has_lock_wait;
-        result.covered_warnings = stored_run.covered_warnings;
-        result.evidence = stored_run.evidence;
-        result.exchange_filter = stored_run.exchange_filter;
-        result.stacks = stored_run.stacks;
-        result.directory = stored_run.directory;
+        copy_report(stored_run, result);
     }
+}
+
+/// Returns whether a replay is too different from the original run to serve as its report.
+fn replay_differs(spec: &TestSpec, original: &RunResult, replay: &RunResult) -> bool {
+    if replay.status() != original.status() {
+        return true;
+    }
+    // A program that is merely not deterministic keeps its report if it fails again.
+    let has_program_changed = spec.program().is_ok_and(|program| program.has_changed());
+    let finding = |run: &RunResult| {
+        let problem = run.summary.clone().or_else(|| run.problem());
+        (problem, run.bug_warning().map(|warning| warning.kind))
+    };
+    has_program_changed && finding(replay) != finding(original)
+}
+
+/// Copies the explanation, the evidence and the directory of a stored replay into `result`.
+fn copy_report(stored_run: RunResult, result: &mut RunResult) {
+    if result.warning(WarningKind::ReplayDiffers).is_none()
+        && let Some(warning) = stored_run.warning(WarningKind::ReplayDiffers)
+    {
+        result.warnings.push(warning.clone());
+    }
+    if stored_run.explanation.is_some() {
+        result.explanation = stored_run.explanation;
+        result.main_reason = stored_run.main_reason;
+    }
+    result.stall_headline = stored_run.stall_headline;
+    result.cause_name = stored_run.cause_name;
+    result.has_lock_wait = stored_run.has_lock_wait;
+    result.covered_warnings = stored_run.covered_warnings;
+    result.evidence = stored_run.evidence;
+    result.exchange_filter = stored_run.exchange_filter;
+    result.stacks = stored_run.stacks;
+    result.directory = stored_run.directory;
 }

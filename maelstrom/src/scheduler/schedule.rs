@@ -80,9 +80,7 @@ impl HarnessChoice {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
         let series = Series::of(&self.jobs);
-        let run_counts = series.iter().map(|series| series.job.seeds.count());
-        let total = Some(run_counts.fold(0, u64::saturating_add)).filter(|total| *total < u64::MAX);
-        let board = &Board::new(total, &self.preferences);
+        let board = &Board::new(total_runs(&series), &self.preferences);
         let has_real_time_swarm = series.iter().any(|series| series.job.is_real_time_swarm());
         let mut scheduler = Scheduler {
             harness: self,
@@ -99,15 +97,27 @@ impl HarnessChoice {
         };
         thread::scope(|threads| {
             let _display = board.display(threads)?;
-            (0..scheduler.series.len()).try_for_each(|index| scheduler.start_series(index))?;
+            for index in 0..scheduler.series.len() {
+                scheduler.start_series(index)?;
+            }
             scheduler.wait_for_capacity(Demand::WHOLE_MACHINE)
         })?;
+        self.collect_results(&scheduler.series, board, start_time)
+    }
+
+    /// Logs the metrics of each series, and returns one result per job, in job order.
+    fn collect_results(
+        &self,
+        all_series: &[Series<'_>],
+        board: &Board<'_>,
+        start_time: Instant,
+    ) -> Result<Vec<SuiteResult>> {
         let is_reported = self
             .cancellation
             .reason()
             .is_none_or(CancelReason::wants_report);
         let mut results = BTreeMap::new();
-        for (series_index, series) in scheduler.series.iter().enumerate() {
+        for (series_index, series) in all_series.iter().enumerate() {
             series.log_metrics(is_reported);
             if !is_reported {
                 continue;
@@ -129,6 +139,15 @@ impl HarnessChoice {
         }
         Ok(results.into_values().collect())
     }
+}
+
+/// Returns the number of runs in all series, or `None` if a series runs until its time limit.
+fn total_runs(all_series: &[Series<'_>]) -> Option<u64> {
+    let total = all_series
+        .iter()
+        .map(|series| series.job.seeds.count())
+        .fold(0, u64::saturating_add);
+    (total < u64::MAX).then_some(total)
 }
 
 struct Scheduler<'a, 'b> {
@@ -172,21 +191,16 @@ impl Scheduler<'_, '_> {
             // `demand` is only an estimate, and a *swarm* (a search for bugs in many randomized
             // runs) keeps the machine fully busy. A swarm's next run therefore also waits until
             // the measured load is low enough.
-            while job.is_real_time_swarm()
-                && !self.running.is_empty()
-                && self
-                    .load_gauge
-                    .as_ref()
-                    .is_some_and(|gauge| !gauge.has_capacity())
-            {
+            while job.is_real_time_swarm() && !self.running.is_empty() && self.is_machine_busy() {
                 self.wait_for_capacity(demand)?;
             }
-            if run_count == 0 && self.skip_if_program_cannot_start(series_index)
-                || job
-                    .time_limit()
-                    .is_some_and(|limit| self.start_time.elapsed() >= limit)
-                || cancellation.check().is_err()
-            {
+            if run_count == 0 && self.skip_if_program_cannot_start(series_index) {
+                break;
+            }
+            let is_out_of_time = job
+                .time_limit()
+                .is_some_and(|limit| self.start_time.elapsed() >= limit);
+            if is_out_of_time || cancellation.check().is_err() {
                 break;
             }
             self.start_run((series_index, run_count), seed, demand)?;
@@ -197,8 +211,15 @@ impl Scheduler<'_, '_> {
                 }
             }
         }
-        self.series[series_index].total_runs = cancellation.check().ok().map(|()| run_count);
+        self.series[series_index].total_runs = cancellation.check().is_ok().then_some(run_count);
         self.advance_series(series_index)
+    }
+
+    /// Returns whether the measured load is too high for another real-time run.
+    fn is_machine_busy(&self) -> bool {
+        self.load_gauge
+            .as_ref()
+            .is_some_and(|gauge| !gauge.has_capacity())
     }
 
     fn start_run(&mut self, key: RunKey, seed: Seed, demand: Demand) -> Result<()> {
@@ -291,17 +312,21 @@ impl Scheduler<'_, '_> {
             let completion = match self.workers.poll(Duration::ZERO) {
                 Some(completion) => completion,
                 None if self.has_capacity(demand) => break,
-                None => self.workers.wait().unwrap_or_else(|| Completion {
-                    key,
-                    result: self.series[key.0].job.abandon(oldest.seed, &oldest.monitor),
-                    reason: Some(CancelReason::Signal),
+                None => self.workers.wait().unwrap_or_else(|| {
+                    let (series_index, _) = key;
+                    let job = self.series[series_index].job;
+                    Completion {
+                        key,
+                        result: job.abandon(oldest.seed, &oldest.monitor),
+                        reason: Some(CancelReason::Signal),
+                    }
                 }),
             };
             let (series_index, run_index) = completion.key;
             self.board.update();
             // A run may still end after it has been abandoned.
-            if let (Some(_), Some(run)) = (self.running.remove(&completion.key), completion.result)
-            {
+            let was_running = self.running.remove(&completion.key).is_some();
+            if was_running && let Some(run) = completion.result {
                 self.series[series_index].add(run_index, run, completion.reason);
                 self.advance_series(series_index)?;
             }
@@ -331,9 +356,12 @@ impl Scheduler<'_, '_> {
     /// takes the capacity that the last run of its series has freed.
     fn store_run(&mut self, job_index: usize, key: RunKey) -> Result<()> {
         let job = &self.harness.jobs[job_index];
-        let run = &mut self.series[key.0].runs[key.1];
-        let (Bench::Simulated, Some(seed), None) = (job.bench, run.seed.map(Seed), &run.directory)
-        else {
+        let (series_index, run_index) = key;
+        let run = &mut self.series[series_index].runs[run_index];
+        if job.bench != Bench::Simulated || run.directory.is_some() {
+            return Ok(());
+        }
+        let Some(seed) = run.seed.map(Seed) else {
             return Ok(());
         };
         let monitor = self.board.start_replay(key, job, seed);

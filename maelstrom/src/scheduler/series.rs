@@ -94,9 +94,10 @@ impl<'a> Series<'a> {
             return;
         }
         // A run that is shown reports its own interruption.
-        self.is_interrupted |= reason.is_some_and(CancelReason::wants_report)
-            && !self.is_finished
-            && !matches!(self.job.purpose, Purpose::Show(..));
+        let is_shown = matches!(self.job.purpose, Purpose::Show(..));
+        if reason.is_some_and(CancelReason::wants_report) && !self.is_finished && !is_shown {
+            self.is_interrupted = true;
+        }
         // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
         // waiting for earlier seeds. Such a search is not reproducible anyway.
         let run_index = match (&self.job.purpose, self.job.bench) {
@@ -168,7 +169,8 @@ impl<'a> Series<'a> {
             let tags = self.job.spec.suite_tags.clone();
             let mut measurement = Measurement::new(run, self.job.bench, record.clone(), tags);
             measurement.series = Some(id.clone());
-            if !(is_reported && self.is_complete() && index < self.runs.len()) {
+            let can_be_baseline = is_reported && self.is_complete() && index < self.runs.len();
+            if !can_be_baseline {
                 measurement.cancel();
             }
             // Errors are ignored, because the first run has already reported a store that is not writable.

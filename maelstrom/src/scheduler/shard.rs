@@ -17,14 +17,18 @@ impl Job {
             Some(shard) if !result.is_incomplete() => shard,
             _ => return Ok(()),
         };
-        let failure = match self.purpose {
+        let failing_index = match self.purpose {
             Purpose::Survey => result.runs.iter().position(RunResult::has_failed),
             _ => result.failing_run_index(),
         };
-        let failure = failure.map(|index| {
+        let failure = failing_index.map(|index| {
             let run = &result.runs[index];
-            let message = run.denied_warnings.clone().or(run.explanation.clone());
-            json!({ "seed": run.seed, "message": message.or(result.failure_reason(run)), "replay": run.replay_command })
+            let message = run
+                .denied_warnings
+                .clone()
+                .or(run.explanation.clone())
+                .or(result.failure_reason(run));
+            json!({ "seed": run.seed, "message": message, "replay": run.replay_command })
         });
         let shard_result = ShardResult {
             scenario: format!(

@@ -81,14 +81,10 @@ impl Task {
         }
         let mut rotation = Vec::new();
         for &strategy in strategies {
-            rotation.push((
-                strategy,
-                resolve(
-                    overrides
-                        .clone()
-                        .layered_over(requirements.config(strategy)),
-                )?,
-            ));
+            let config = overrides
+                .clone()
+                .layered_over(requirements.config(strategy));
+            rotation.push((strategy, resolve(config)?));
         }
         // In the control test, the options of the `NoFaults` strategy take precedence over `overrides`, because the
         // user's rate and time limit may be too low to reach a verdict.
@@ -102,9 +98,10 @@ impl Task {
         })?;
         // Drop the suite's limits on latency and message counts. They apply only to runs with the suite's own options.
         self.suite.limits.clear();
+        let (_, first_test) = &rotation[0];
         self.config = TestConfig {
             simulate,
-            ..rotation[0].1.config.clone()
+            ..first_test.config.clone()
         };
         self.purpose = Purpose::Search(Box::new(Strategies { rotation, control }));
         Ok(self)
@@ -135,9 +132,14 @@ impl Strategies {
     /// Returns the strategy that `seed` selects, and the test for that strategy.
     pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let (strategy, mut spec) = select_for_seed(&self.rotation, seed).clone();
-        spec.config.preempt |= spec.config.simulate
-            && strategy != Strategy::Crashes
-            && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(PREEMPTION_SEED_INTERVAL));
+        let wants_preemption = match strategy {
+            Strategy::Crashes => false,
+            Strategy::HighLoad => true,
+            _ => seed.0.is_multiple_of(PREEMPTION_SEED_INTERVAL),
+        };
+        if spec.config.simulate && wants_preemption {
+            spec.config.preempt = true;
+        }
         (strategy, spec)
     }
 
@@ -159,7 +161,8 @@ impl Strategies {
         control.settings.concurrency = sampled_settings.concurrency;
         let mut control_run = self.run_once(&control, seed)?;
         // If its recovery check was cut short, a slow cluster seems to have lost values.
-        if spec.session.cancellation.reason() > Some(CancelReason::EnoughFailures) {
+        let cancel_reason = spec.session.cancellation.reason();
+        if cancel_reason.is_some_and(|reason| reason > CancelReason::EnoughFailures) {
             return Err(Interrupted.into());
         }
         if control_run.is_discarded() {
@@ -202,11 +205,11 @@ impl Strategies {
         } else if result.has_bug() && !result.has_only_late_values() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
             // `store/latest`. Late values in the control test do not end the search.
-            if !spec
+            let is_first_bug = spec
                 .session
                 .cancellation
-                .cancel(CancelReason::EnoughFailures)
-            {
+                .cancel(CancelReason::EnoughFailures);
+            if !is_first_bug {
                 return Err(Interrupted.into());
             }
             result.directory = run::store_run(&plan, &run)

@@ -86,14 +86,17 @@ impl Requirements {
         if self.crashes.is_some() {
             return &[Strategy::Crashes];
         }
-        let scale = self.scale;
+        let is_single_node = self.nodes == 1;
         // Every fourth seed also enables `--preempt`, which pauses threads at random. Each sequence has an odd length,
         // so those seeds fall on every position in turn, and every strategy gets some of them.
-        match (self.nodes, self.may_lose_messages(), scale.has_leader) {
-            (1, ..) if self.faults.is_empty() => &[H],
-            (1, ..) | (_, false, _) => &[R, H, R],
-            (_, true, false) => &[R, H, A, R, A],
-            (_, true, true) => &[A, R, A, A, A, A, H, A, A, A, A, R, A, A, A],
+        if is_single_node && self.faults.is_empty() {
+            &[H]
+        } else if is_single_node || !self.may_lose_messages() {
+            &[R, H, R]
+        } else if self.scale.has_leader {
+            &[A, R, A, A, A, A, H, A, A, A, A, R, A, A, A]
+        } else {
+            &[R, H, A, R, A]
         }
     }
 
@@ -103,15 +106,22 @@ impl Requirements {
         self.must_tolerate_partitions || self.faults.iter().any(drops_messages)
     }
 
+    /// Returns the size of the largest cluster.
+    fn node_count(&self) -> usize {
+        if self.nodes == 1 {
+            return 1;
+        }
+        match self.crashes {
+            Some(crashes) => 2 * crashes as usize + 1,
+            None => self.nodes.max(self.scale.nodes_max),
+        }
+    }
+
     /// Returns the test options for a strategy. The node count, the client count and the latency are upper bounds. Each
     /// run samples its own values up to those bounds.
     pub fn config(&self, strategy: Strategy) -> TestConfig {
         let scale = self.scale;
-        let nodes = match self.crashes {
-            _ if self.nodes == 1 => 1,
-            Some(crashes) => 2 * crashes as usize + 1,
-            None => self.nodes.max(scale.nodes_max),
-        };
+        let nodes = self.node_count();
         let build_config = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
             node_count: Some(nodes as u64),
             concurrency: Some(Concurrency {
@@ -155,7 +165,7 @@ impl Requirements {
         // The adversary's attacks already include the faults in `UNRELIABLE_NETWORK_FAULTS`.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
-                || strategy == Strategy::Adversary && UNRELIABLE_NETWORK_FAULTS.contains(&fault)
+                || (strategy == Strategy::Adversary && UNRELIABLE_NETWORK_FAULTS.contains(&fault))
         };
         let mut faults = Vec::from_iter(strategy_faults.iter().map(ToString::to_string));
         for fault in &self.faults {

@@ -51,8 +51,11 @@ impl<T: Send + 'static> Workers<T> {
         let sender = self.sender.clone();
         // The send fails if the worker has been abandoned.
         let report = move || drop(sender.send(catch_unwind(AssertUnwindSafe(work))));
-        let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn(report);
-        thread.map(drop).context("cannot start the thread of a run")
+        thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn(report)
+            .context("cannot start the thread of a run")?;
+        Ok(())
     }
 
     /// Returns the product of a worker that ends within `timeout`. Resumes its panic, if it had one.
@@ -64,20 +67,24 @@ impl<T: Send + 'static> Workers<T> {
     /// Waits for the product of a worker. Returns `None` once the grace period is over.
     pub fn wait(&self) -> Option<T> {
         loop {
-            match self.poll(POLL_INTERVAL) {
-                None if !self.is_overdue() => {}
-                product => return product,
+            if let Some(product) = self.poll(POLL_INTERVAL) {
+                return Some(product);
+            }
+            if self.is_overdue() {
+                return None;
             }
         }
     }
 
+    /// Returns whether the grace period is over. It begins when this method first notices a signal.
     fn is_overdue(&self) -> bool {
-        self.cancellation.reason() == Some(CancelReason::Signal) && {
-            let (time, cpu_time_then) = self
-                .signaled_at
-                .get_or_init(|| (Instant::now(), cpu_time()));
-            time.elapsed() >= GRACE_PERIOD && cpu_time() - *cpu_time_then >= GRACE_CPU_TIME
+        if self.cancellation.reason() != Some(CancelReason::Signal) {
+            return false;
         }
+        let (time, cpu_time_then) = self
+            .signaled_at
+            .get_or_init(|| (Instant::now(), cpu_time()));
+        time.elapsed() >= GRACE_PERIOD && cpu_time() - *cpu_time_then >= GRACE_CPU_TIME
     }
 }
 

@@ -32,7 +32,7 @@ pub fn is_installed_fault(name: &str) -> bool {
         })
     });
     is_released_fault(name)
-        || NEWER_FAULTS.contains(&name) && INSTALLED.iter().any(|fault| fault == name)
+        || (NEWER_FAULTS.contains(&name) && INSTALLED.iter().any(|fault| fault == name))
 }
 
 /// Maelstrom has no command that lists its faults, but it names them when it rejects an unknown one.

@@ -81,9 +81,12 @@ impl Tool {
         let Some(output) = output.ok().filter(|output| output.status.success()) else {
             return Some(self.program.to_owned());
         };
-        java_version(&String::from_utf8_lossy(&output.stderr))
-            .filter(|version| self.program == JAVA.program && *version < JAVA_VERSION_MIN)
-            .map(|version| format!("java {JAVA_VERSION_MIN} or later (found {version})"))
+        if self.program != JAVA.program {
+            return None;
+        }
+        let version = java_version(&String::from_utf8_lossy(&output.stderr))?;
+        (version < JAVA_VERSION_MIN)
+            .then(|| format!("java {JAVA_VERSION_MIN} or later (found {version})"))
     }
 }
 
@@ -162,21 +165,9 @@ impl Maelstrom {
     ///
     /// Returns an error if `MAELSTROM` is set, but there is no launcher at that path.
     pub fn find() -> Result<Option<Maelstrom>> {
-        let with_origin = |launcher: Option<PathBuf>, origin| {
-            Some(Maelstrom {
-                launcher: launcher?,
-                origin,
-            })
-        };
         let configured_path = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
         let Some(configured_path) = configured_path.map(PathBuf::from) else {
-            let in_working_directory = Path::new(INSTALL_PATH).canonicalize().ok();
-            let installed =
-                in_working_directory.or_else(|| find_in_clone(&std::env::current_dir().ok()?));
-            let beside_eddy = || find_in_clone(&directory_of_eddy().ok()?);
-            return Ok(with_origin(installed, Origin::Installed)
-                .or_else(|| with_origin(find_on_path(), Origin::Path))
-                .or_else(|| with_origin(beside_eddy(), Origin::BesideEddy)));
+            return Ok(Maelstrom::find_in_default_locations());
         };
         let candidates = [
             configured_path.join("maelstrom"),
@@ -189,7 +180,28 @@ impl Maelstrom {
                 configured_path.display()
             );
         };
-        Ok(with_origin(Some(launcher.canonicalize()?), Origin::EnvVar))
+        Ok(Some(Maelstrom {
+            launcher: launcher.canonicalize()?,
+            origin: Origin::EnvVar,
+        }))
+    }
+
+    fn find_in_default_locations() -> Option<Maelstrom> {
+        let installed = Path::new(INSTALL_PATH)
+            .canonicalize()
+            .ok()
+            .or_else(|| find_in_clone(&std::env::current_dir().ok()?));
+        let (launcher, origin) = if let Some(launcher) = installed {
+            (launcher, Origin::Installed)
+        } else if let Some(launcher) = find_on_path() {
+            (launcher, Origin::Path)
+        } else {
+            (
+                find_in_clone(&directory_of_eddy().ok()?)?,
+                Origin::BesideEddy,
+            )
+        };
+        Some(Maelstrom { launcher, origin })
     }
 
     /// Checks that this machine has the tools that Maelstrom needs for these workloads.
@@ -212,16 +224,18 @@ impl Maelstrom {
         let needs_dot = workloads
             .into_iter()
             .any(|name| ELLE_WORKLOADS.contains(&name));
-        let missing: Vec<(&Tool, String)> = [
-            (&JAVA, needs_java),
-            (&GIT, true),
-            (&GNUPLOT, true),
-            (&DOT, needs_dot),
-        ]
-        .into_iter()
-        .filter(|(_, is_needed)| *is_needed)
-        .filter_map(|(tool, _)| Some((tool, tool.unmet_requirement()?)))
-        .collect();
+        let mut tools = Vec::new();
+        if needs_java {
+            tools.push(&JAVA);
+        }
+        tools.extend([&GIT, &GNUPLOT]);
+        if needs_dot {
+            tools.push(&DOT);
+        }
+        let missing: Vec<(&Tool, String)> = tools
+            .into_iter()
+            .filter_map(|tool| Some((tool, tool.unmet_requirement()?)))
+            .collect();
         if missing.is_empty() {
             Ok(())
         } else {
