@@ -1,5 +1,6 @@
 //! The options that `eddy suite`, `eddy scorecard` and `eddy rank` share.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -77,19 +78,18 @@ impl HarnessOptions {
             "--topology applies only to broadcast, which none of these tests runs"
         );
         let apply_to_task = |task: Task| {
-            let topology = match self.topology {
-                Some(topology) if has_topology(&task) => Some(topology),
-                _ => None,
-            };
+            let mut workload_options = BTreeMap::new();
+            if let Some(topology) = self.topology
+                && has_topology(&task)
+            {
+                workload_options.insert(TOPOLOGY_OPTION.to_owned(), topology.to_string());
+            }
             task.with_overrides(TestConfig {
                 simulate: self.simulate,
                 seed: self.seed,
                 seeds: self.seeds.clone(),
                 init_timeout: self.init_timeout,
-                workload_options: topology
-                    .map(|topology| (TOPOLOGY_OPTION.to_owned(), topology.to_string()))
-                    .into_iter()
-                    .collect(),
+                workload_options,
                 ..TestConfig::default()
             })
         };

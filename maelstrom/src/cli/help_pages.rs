@@ -69,13 +69,13 @@ fn next_steps(workload: &str) -> Option<String> {
     let challenge_index = CHALLENGE_WORKLOADS
         .iter()
         .position(|name| *name == workload)?;
-    let lesson = format!(
+    let mut text = format!(
         "A solution, explained: `challenges/{workload}/README.md` in the repository of Eddy."
     );
-    let next_challenge = CHALLENGE_WORKLOADS.get(challenge_index + 1);
-    let next_challenge =
-        next_challenge.map(|name| format!(" The next challenge: `eddy workloads {name}`."));
-    Some(lesson + &next_challenge.unwrap_or_default())
+    if let Some(next) = CHALLENGE_WORKLOADS.get(challenge_index + 1) {
+        text += &format!(" The next challenge: `eddy workloads {next}`.");
+    }
+    Some(text)
 }
 
 pub(super) fn print_services(name: Option<&str>) -> Result<u8> {

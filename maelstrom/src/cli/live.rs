@@ -89,13 +89,24 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
     if spec.config.is_simulated() {
         return simulated::run(&spec, &reporting, port);
     }
+    run_in_real_time(&spec, &reporting, port, prefix)
+}
+
+/// Serves a real-time cluster until Ctrl-C, checks the run, and returns the exit code. `prefix` is
+/// from [`prepare_to_resume`], if the run resumes a stored one.
+fn run_in_real_time(
+    spec: &TestSpec,
+    reporting: &Reporting,
+    port: u16,
+    prefix: Option<(RecordedPrefix, String)>,
+) -> Result<u8> {
     let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
     let base_url = live.page_url();
     print(&format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {base_url}/\n\nor ask a node:\n\n  curl {base_url}/nodes/{} \
          -d '{}'\n",
         spec.settings.nodes[0],
-        example_request(&spec)
+        example_request(spec)
     ));
     let session = LiveSession {
         live: &live,
@@ -103,7 +114,7 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         prefix,
     };
     let finished_run = run_and_check(
-        &spec,
+        spec,
         spec.config.first_seed(),
         reporting.verbosity(),
         reporting.output(),
@@ -186,17 +197,19 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
 /// requires that model. No totally available program can satisfy Maelstrom's default model.
 fn with_default_consistency_model(mut config: TestConfig, workbench: &Workbench) -> TestConfig {
     let workload = workbench.workloads.find(config.workload());
-    if workload.is_ok_and(|workload| {
+    let takes_models = workload.is_ok_and(|workload| {
         workload.data_model() == Some(DataModel::TxnRegisters)
             && has_option(&workload, CONSISTENCY_MODELS_OPTION)
-    }) {
-        let models = config
-            .workload_options
-            .entry(CONSISTENCY_MODELS_OPTION.to_owned());
-        models.or_insert_with(|| {
-            print("Transactions are checked against read-committed; --consistency-models selects other models.");
-            "read-committed".to_owned()
-        });
+    });
+    let options = &mut config.workload_options;
+    if takes_models && !options.contains_key(CONSISTENCY_MODELS_OPTION) {
+        print(
+            "Transactions are checked against read-committed; --consistency-models selects other models.",
+        );
+        options.insert(
+            CONSISTENCY_MODELS_OPTION.to_owned(),
+            "read-committed".to_owned(),
+        );
     }
     config
 }

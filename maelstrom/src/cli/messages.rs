@@ -15,6 +15,7 @@ use eddy_harness::trace::{LogLine, MessageRow, MessageTable, RecoveryRecord, Sta
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
+use crate::history::History;
 use crate::net::Fate;
 use crate::stored::{read_message_log, read_messages};
 use crate::table::LINE_WIDTH;
@@ -77,24 +78,7 @@ pub(super) struct MessagesOptions {
 
 pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     let path = &*run_argument::resolve(&options.run, DEFAULT_STORE.as_ref())?;
-    let (directory, table) = if path.is_file() {
-        (
-            path.parent().unwrap_or(Path::new("")),
-            Some(read_message_log(path)?),
-        )
-    } else {
-        // A run may come from Maelstrom instead of Eddy. Only then does `read_messages` need the history. A run that
-        // aborted early has no history, so treat an unreadable history as empty.
-        let run = RunDirectory::open(path);
-        let history = run.is_maelstrom_run().then(|| run.history().ok()).flatten();
-        (path, read_messages(path, &history.unwrap_or_default())?)
-    };
-    let Some(table) = table else {
-        return Err(usage_error(format_args!(
-            "there is no {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
-            path.join(MESSAGES_FILE).display()
-        )));
-    };
+    let (directory, table) = read_table(path)?;
     let recovery = RunDirectory::open(directory).recovery()?;
     let table = table.continued(&recovery.messages[..])?;
     // `store/latest` is normally a symbolic link. Warn if it is a real directory, which may hold an older run.
@@ -122,6 +106,30 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     let entries = options.entries(&table, &log, &states);
     print_lines(entries.map(|entry| entry.to_line(&table, &recovery, options.json)));
     Ok(0)
+}
+
+/// Reads the messages at `path`, which is a message log or the directory of a run. Returns the
+/// run's directory and the messages.
+fn read_table(path: &Path) -> Result<(&Path, MessageTable)> {
+    if path.is_file() {
+        let directory = path.parent().unwrap_or(Path::new(""));
+        return Ok((directory, read_message_log(path)?));
+    }
+    // `read_messages` needs the history only if the run comes from Maelstrom. A run that aborted
+    // early has no history, so treat an unreadable history as empty.
+    let run = RunDirectory::open(path);
+    let history = if run.is_maelstrom_run() {
+        run.history().unwrap_or_default()
+    } else {
+        History::default()
+    };
+    let Some(table) = read_messages(path, &history)? else {
+        return Err(usage_error(format_args!(
+            "there is no {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
+            path.join(MESSAGES_FILE).display()
+        )));
+    };
+    Ok((path, table))
 }
 
 /// Returns the history index of an operation's invocation. `index` may be the index of either the invocation or the
@@ -209,12 +217,8 @@ impl MessagesOptions {
                 format!("no message matches {option} {name}; this run has {known_list}")
             }));
         }
-        if warnings.is_empty()
-            && !table
-                .rows
-                .iter()
-                .any(|row| self.matches_filters(table, row))
-        {
+        let is_selected = |row| self.matches_filters(table, row);
+        if warnings.is_empty() && !table.rows.iter().any(is_selected) {
             warnings.push("no message matches these options".to_owned());
         }
         warnings
@@ -290,8 +294,11 @@ impl MessagesOptions {
 /// Returns the `--fate` values that match a message. A message's fate is its delivery outcome, such as `received` or
 /// `lost`.
 fn matching_fates(row: &MessageRow) -> Vec<&'static str> {
-    let duplicated = row.is_duplicated.then_some(Fate::Duplicated.name());
-    iter::once(delivery_status(row)).chain(duplicated).collect()
+    let mut fates = vec![delivery_status(row)];
+    if row.is_duplicated {
+        fates.push(Fate::Duplicated.name());
+    }
+    fates
 }
 
 #[cfg(test)]

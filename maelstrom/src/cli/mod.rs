@@ -244,33 +244,44 @@ fn build_command(workbench: &Workbench) -> clap::Command {
         .map(|workload| workload.name())
         .collect();
     let workloads = workloads.join(", ");
-    let faults = workbench.faults.iter().map(|fault| {
-        let condition = fault.is_simulated_only.then_some(" (with --simulate)");
-        format!("{}{}", fault.name, condition.unwrap_or_default())
-    });
-    let faults: Vec<String> = faults.collect();
-    // The fault `slow` exists only in the `jobs` workload.
-    let faults = format!("{}; for jobs also slow", faults.join(", "));
-    let commands_with_workloads = ["test", "live", "analyze"].into_iter();
+    let faults = fault_list(workbench);
+    let with_workloads = |command| with_workload_options(command, &workbench.workloads);
+    let list_faults = |option| with_accepted_values(option, &faults);
+    let list_workloads = |option| with_accepted_values(option, &workloads);
+    let with_test_options = |command| {
+        with_workloads(command)
+            .mut_arg("nemesis", list_faults)
+            .mut_arg("workload", list_workloads)
+    };
+
     let cli = Cli::command().mut_subcommand("live", live::adapt_test_options);
     let template = help_template(&cli);
-    let cli = cli.help_template(template);
-    commands_with_workloads.fold(cli, |command, name| {
-        command.mut_subcommand(name, |command| {
-            let command = with_workload_options(command, &workbench.workloads);
-            let command = match name {
-                "analyze" => command,
-                _ => command.mut_arg("nemesis", |nemesis| with_accepted_values(nemesis, &faults)),
-            };
-            let command = command.mut_arg("workload", |workload| {
-                with_accepted_values(workload, &workloads)
-            });
-            match name {
-                "test" => test::with_short_help(command),
-                _ => command,
-            }
+    cli.help_template(template)
+        .mut_subcommand("test", |command| {
+            test::with_short_help(with_test_options(command))
         })
-    })
+        .mut_subcommand("live", with_test_options)
+        .mut_subcommand("analyze", |command| {
+            with_workloads(command).mut_arg("workload", list_workloads)
+        })
+}
+
+/// Lists the faults for the help text of `--nemesis`.
+fn fault_list(workbench: &Workbench) -> String {
+    let faults: Vec<String> = workbench
+        .faults
+        .iter()
+        .map(|fault| {
+            let condition = if fault.is_simulated_only {
+                " (with --simulate)"
+            } else {
+                ""
+            };
+            format!("{}{condition}", fault.name)
+        })
+        .collect();
+    // The fault `slow` exists only in the `jobs` workload.
+    format!("{}; for jobs also slow", faults.join(", "))
 }
 
 /// Returns the template for `eddy --help`. The template groups the commands under several headings, which clap cannot

@@ -82,13 +82,19 @@ impl Language {
         if options.glomers.is_some() {
             return Err("--glomers is only for nodes in Rust".to_owned());
         }
+        let (source_file, _) = files[0];
+        let program = if build_command.is_some() {
+            "node"
+        } else {
+            source_file
+        };
         Ok(Starter {
             files: files
                 .iter()
                 .map(|&(file, text)| (file, text.to_owned()))
                 .collect(),
             build_command,
-            program_path: format!("./{}", build_command.map_or(files[0].0, |_| "node")),
+            program_path: format!("./{program}"),
             suggestions: &[],
         })
     }
@@ -111,7 +117,8 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
         print(&format!("wrote {}", file.display()));
     }
     if starter.build_command.is_none() {
-        make_executable(&directory.join(starter.files[0].0))?;
+        let (source_file, _) = starter.files[0];
+        make_executable(&directory.join(source_file))?;
     }
     print(&next_steps(directory, &starter));
     Ok(0)

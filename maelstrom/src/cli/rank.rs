@@ -80,24 +80,15 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let steps = Reference::for_suite(suite);
     let seed_count = choose_seed_count(options, &steps[0]).map_err(usage_error)?;
     let tasks = build_tasks(options, suite, &steps, seed_count, workbench).map_err(usage_error)?;
-    let mut results = Vec::new();
-    if !tasks.is_empty() {
-        let harness = HarnessChoice::choose(
-            &tasks,
-            options.harness.run_preferences(options.bench),
-            workbench,
-        )?;
-        eprint_line(&harness.announcement);
-        results = harness.run()?;
-    }
+    let mut results = run_tasks(options, &tasks, workbench)?;
     let is_incomplete = results.iter().any(SuiteResult::is_incomplete);
     // The shipped results are for the default topology.
-    let omits_steps = !options.measure
-        && options
-            .harness
-            .topology
-            .is_some_and(|topology| topology != Topology::default());
-    if !options.measure && !omits_steps {
+    let has_other_topology = options
+        .harness
+        .topology
+        .is_some_and(|topology| topology != Topology::default());
+    let omits_steps = !options.measure && has_other_topology;
+    if !options.measure && !has_other_topology {
         results.extend(shipped_results(
             &steps,
             suite,
@@ -130,6 +121,21 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         print(&format!("\nChart: {}", file.display()));
     }
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
+}
+
+/// Chooses a harness and runs the tasks, if there are any.
+fn run_tasks(
+    options: &RankOptions,
+    tasks: &[Task],
+    workbench: &Workbench,
+) -> Result<Vec<SuiteResult>> {
+    if tasks.is_empty() {
+        return Ok(Vec::new());
+    }
+    let preferences = options.harness.run_preferences(options.bench);
+    let harness = HarnessChoice::choose(tasks, preferences, workbench)?;
+    eprint_line(&harness.announcement);
+    harness.run()
 }
 
 /// Returns `seed_count` shipped runs of each step. They begin with `first_seed` if all those seeds are shipped.
@@ -189,10 +195,10 @@ fn build_tasks(
         !has_run_options || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
-    let is_simulated = options.bench.map_or_else(
-        || SupervisedHost::check_available().is_ok(),
-        |bench| bench == Bench::Simulated,
-    );
+    let is_simulated = match options.bench {
+        Some(bench) => bench == Bench::Simulated,
+        None => SupervisedHost::check_available().is_ok(),
+    };
     let build_task = |program: &Path, args: &[String], name: String| {
         // Fail early if the program does not exist or is not executable.
         Command::new(program, Vec::new())?;
@@ -211,7 +217,10 @@ fn build_tasks(
         .map(|bin| build_task(bin, &options.args, bin.display().to_string()))
         .collect::<Result<Vec<Task>>>()?;
     if options.measure {
-        let directory = options.bin_dir.clone().map_or_else(directory_of_eddy, Ok)?;
+        let directory = match &options.bin_dir {
+            Some(directory) => directory.clone(),
+            None => directory_of_eddy()?,
+        };
         let program = directory.join(&suite.bin);
         if !program.is_file() {
             bail!(

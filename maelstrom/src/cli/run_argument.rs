@@ -70,8 +70,9 @@ fn run_at_time(time: &str, store: &Path) -> Option<PathBuf> {
 
 /// Returns the runs of a test that have ended, newest first.
 pub(super) fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
-    let runs = find_runs(store).into_iter();
-    runs.filter(move |run| suites_of(run).any(|suite| suite.has_name(name)) && has_ended(run))
+    find_runs(store)
+        .into_iter()
+        .filter(move |run| suites_of(run).any(|suite| suite.has_name(name)) && has_ended(run))
 }
 
 /// Returns whether a run is neither in progress nor was interrupted.
@@ -130,13 +131,16 @@ pub(super) fn no_run_error(name: &str, store: &Path) -> anyhow::Error {
         .map(|suite| suite.short_name().to_owned())
         .collect();
     let store = store.display();
-    let problem = match Suite::named(name) {
-        _ if stored_names.contains(name) => format!("no run of {name} has finished"),
-        Ok(suites) if suites.iter().any(|suite| suite.has_name(name)) => {
-            format!("{store} has no run of {name}")
+    let problem = if stored_names.contains(name) {
+        format!("no run of {name} has finished")
+    } else {
+        match Suite::named(name) {
+            Ok(suites) if suites.iter().any(|suite| suite.has_name(name)) => {
+                format!("{store} has no run of {name}")
+            }
+            Ok(_) => format!("{name} is a group of tests, not one test"),
+            Err(_) => format!("{name} is not a directory, a file or the name of a test in {store}"),
         }
-        Ok(_) => format!("{name} is a group of tests, not one test"),
-        Err(_) => format!("{name} is not a directory, a file or the name of a test in {store}"),
     };
     let names = if stored_names.is_empty() {
         String::new()

@@ -105,19 +105,19 @@ fn build_tasks(
     } else {
         std::env::current_dir().ok()
     };
-    let tasks = challenges.iter().filter_map(|(suite, program)| {
-        let (program, args) = program
-            .as_ref()?
-            .command_line_for_directory(node_directory.as_deref());
-        Some(Task::new(
+    let mut tasks = Vec::new();
+    for (suite, program) in challenges {
+        let Some(program) = program else {
+            continue;
+        };
+        let (executable, args) = program.command_line_for_directory(node_directory.as_deref());
+        tasks.push(Task::new(
             suite.adapt_to_program(&args),
-            &program,
+            &executable,
             workbench,
-        ))
-    });
-    options
-        .harness
-        .apply(tasks.collect::<Result<_>>()?, workbench)
+        )?);
+    }
+    options.harness.apply(tasks, workbench)
 }
 
 /// Returns the test suite of each selected challenge, paired with the user's program for that challenge, if any. Also

@@ -136,9 +136,11 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
         if word == "--" {
             node_args.extend(words.by_ref());
         } else if selects_step(&word) {
-            let value_count = usize::from(!word.contains('='));
+            let has_separate_value = !word.contains('=');
             node_args.push(word);
-            node_args.extend(words.by_ref().take(value_count));
+            if has_separate_value && let Some(value) = words.next() {
+                node_args.push(value);
+            }
         } else {
             options.push(word);
         }
@@ -181,19 +183,20 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         &start_time,
         &junit::suite_cases(&results),
     )?;
-    if options.both_solutions {
-        print(&both_solutions::links(
-            &results,
-            &json_path,
-            options.verbose,
-        ));
-    } else {
-        if let Some(note) = suites::one_file_note(&results, options.bench.is_some()) {
-            print(&format!("\n{note}\n"));
-        }
-        print(&suites::links(&results, &json_path, options.file.is_none()));
-    }
+    print_links(options, &results, &json_path);
     Ok(suite_exit_code(&results))
+}
+
+/// Prints where to find the details of the results.
+fn print_links(options: &SuiteOptions, results: &[SuiteResult], json_path: &Path) {
+    if options.both_solutions {
+        print(&both_solutions::links(results, json_path, options.verbose));
+        return;
+    }
+    if let Some(note) = suites::one_file_note(results, options.bench.is_some()) {
+        print(&format!("\n{note}\n"));
+    }
+    print(&suites::links(results, json_path, options.file.is_none()));
 }
 
 /// Runs the suites and prints a table of the results. If any suite uses Maelstrom, each row is printed as soon as its
@@ -300,7 +303,9 @@ fn selected_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
             Suite::select(file_suites, name.unwrap_or("all"))?
         }
     };
-    if let (Some(name), true) = (name, options.exact) {
+    if options.exact
+        && let Some(name) = name
+    {
         suites.retain(|suite| suite.has_name(name));
         if suites.is_empty() {
             bail!("{name} is a group, not a suite: run it without --exact");

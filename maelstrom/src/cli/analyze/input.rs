@@ -50,20 +50,23 @@ impl Input {
             ));
         }
         // A history file may be inside a run directory. In that case, use that run's record too.
-        let source_run = match &run {
-            Some(_) => Some(RunDirectory::open(&path)),
-            None => name
-                .starts_with("history.")
-                .then(|| RunDirectory::open(directory_of(&path))),
+        let source_run = if run.is_some() {
+            Some(RunDirectory::open(&path))
+        } else if name.starts_with("history.") {
+            Some(RunDirectory::open(directory_of(&path)))
+        } else {
+            None
         };
-        let mut record = source_run
-            .as_ref()
-            .map_or(Ok(None), read_record)
-            .map_err(|error| format!("{error:#}"))?;
+        let mut record = match &source_run {
+            Some(run) => read_record(run).map_err(|error| format!("{error:#}"))?,
+            None => None,
+        };
         if let Some(record) = &mut record {
             record.command = record.command.take().map(with_installed_launcher);
         }
-        if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
+        if let Some(run) = &run
+            && !run.has_history()
+        {
             return Err(run_argument::no_history_error(run).to_string());
         }
         let workload = resolve_workload(options, &path, record.as_ref(), workbench)?;
@@ -112,25 +115,17 @@ impl Input {
 /// Returns the path of the run or history file that the options select.
 fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     let store = options.store.as_path();
-    // The *store* is the directory of saved runs. The value of `--test` is either a run's path or a run's index in the
-    // store. Index 0 is the oldest run, and -1 is the newest. `find_runs` lists the newest run first.
-    let selector = options.test.as_deref().unwrap_or("-1");
     let resolve = |path| run_argument::resolve(path, store).map_err(|error| error.to_string());
-    let path = match (&options.path, selector.parse::<i64>()) {
-        (Some(path), _) if path.ends_with("history.jsonl") => path.clone(),
-        (Some(path), _) => resolve(path)?,
-        (None, Err(_)) => resolve(Path::new(selector))?,
-        (None, Ok(_)) if !store.is_dir() => return Err(missing_store_message(store)),
-        (None, Ok(index)) => {
-            let runs = find_runs(store);
-            let selected_run = match usize::try_from(index) {
-                Ok(position) => runs.iter().rev().nth(position),
-                Err(_) => runs.get(index.unsigned_abs() as usize - 1),
-            };
-            let display_path = store.display();
-            let count = runs.len();
-            let not_found = || format!("there is no run {index}: {display_path} has {count}");
-            selected_run.cloned().ok_or_else(not_found)?
+    let path = match &options.path {
+        Some(path) if path.ends_with("history.jsonl") => path.clone(),
+        Some(path) => resolve(path)?,
+        None => {
+            // The value of `--test` is either a run's index in the store or a run's path.
+            let selector = options.test.as_deref().unwrap_or("-1");
+            match selector.parse() {
+                Ok(index) => run_at_index(store, index)?,
+                Err(_) => resolve(Path::new(selector))?,
+            }
         }
     };
     // Eddy writes no `history.jsonl` for a large run, but scripts may still pass that path. Use `history.edn` instead.
@@ -146,6 +141,27 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
         ));
     }
     Ok(path)
+}
+
+/// Returns the path of a run in the *store*, the directory of saved runs. Index 0 is the oldest
+/// run, and -1 is the newest.
+fn run_at_index(store: &Path, index: i64) -> Result<PathBuf, String> {
+    if !store.is_dir() {
+        return Err(missing_store_message(store));
+    }
+    // `find_runs` lists the newest run first.
+    let runs = find_runs(store);
+    let selected_run = match usize::try_from(index) {
+        Ok(position) => runs.iter().rev().nth(position),
+        Err(_) => runs.get(index.unsigned_abs() as usize - 1),
+    };
+    selected_run.cloned().ok_or_else(|| {
+        format!(
+            "there is no run {index}: {} has {}",
+            store.display(),
+            runs.len()
+        )
+    })
 }
 
 /// Infers the workload from a path such as `store/WORKLOAD/TIME`.

@@ -26,6 +26,7 @@ use crate::spec::{Output, SuiteTag};
 use crate::stored::{Analysis, Disagreement};
 use crate::workload::Decoder;
 use eddy_harness::evaluation::RunWriter;
+use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
     LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunDirectory, RunSummary, STACKS_FILE, STATES_FILE,
@@ -124,14 +125,10 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     };
 
     let mut problems = Vec::new();
-    let stacks = match input.run.as_ref().map(RunDirectory::stacks) {
-        Some(Ok(stacks)) => stacks,
-        Some(Err(error)) => {
-            problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
-            Default::default()
-        }
-        None => Default::default(),
-    };
+    let stacks = read_stacks(&input).unwrap_or_else(|error| {
+        problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
+        Stacks::default()
+    });
     let mut page = None;
     if let Some(report_dir) = &report_dir {
         problems.extend(store_inputs(&input, message_log, options, report_dir));
@@ -168,6 +165,14 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         with_disagreement(json, disagreement.as_ref())
     });
     Ok(results.verdict().exit_code())
+}
+
+/// Returns the nodes' stored stacks. A history file has none.
+fn read_stacks(input: &Input) -> Result<Stacks> {
+    match &input.run {
+        Some(run) => run.stacks(),
+        None => Ok(Stacks::default()),
+    }
 }
 
 /// Stores what the report needs from the original run in `report_dir`. Returns a warning for each
@@ -238,21 +243,25 @@ fn create_report_dir(path: &Path) -> Result<RunDirectory> {
 /// Copies the run's messages, node states and node logs to the report directory, so that the report can display them.
 /// Returns a warning for each file that could not be copied.
 fn copy_run_files(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
-    let files = run.into_iter().flat_map(|run| {
-        [
-            MESSAGES_FILE,
-            RECOVERY_FILE,
-            STATES_FILE,
-            LOGS_FILE,
-            STACKS_FILE,
-        ]
-        .map(|name| (run.file(name), report_dir.file(name)))
-    });
-    // Never overwrite a file, because the report directory may be the run's own directory.
-    let files_to_copy = files.filter(|(from, to)| from.is_file() && !to.exists());
-    let problems = files_to_copy.filter_map(|(from, to)| {
-        let error = fs::copy(&from, &to).err()?;
-        Some(format!("not written: {}: {error}", to.display()))
-    });
-    problems.collect()
+    let Some(run) = run else {
+        return Vec::new();
+    };
+    let mut problems = Vec::new();
+    for name in [
+        MESSAGES_FILE,
+        RECOVERY_FILE,
+        STATES_FILE,
+        LOGS_FILE,
+        STACKS_FILE,
+    ] {
+        let (from, to) = (run.file(name), report_dir.file(name));
+        // Never overwrite a file, because the report directory may be the run's own directory.
+        if !from.is_file() || to.exists() {
+            continue;
+        }
+        if let Err(error) = fs::copy(&from, &to) {
+            problems.push(format!("not written: {}: {error}", to.display()));
+        }
+    }
+    problems
 }

@@ -64,10 +64,12 @@ impl CheckOptions {
             let report = |report| drop(reports.send((file_index, report)));
             let on_key = |key: &Value, verdict| report(Report::Key(key.to_string(), verdict));
             let on_search = || report(Report::Searching);
-            report(Report::Done(match &self.format.read(file) {
+            let transcript = self.format.read(file);
+            let outcome = match &transcript {
                 Ok(transcript) => self.check_history(transcript, &on_key, &on_search),
                 Err(error) => FileOutcome::without_results(None, format!("{error:#}")),
-            }));
+            };
+            report(Report::Done(outcome));
         }
     }
 
@@ -148,49 +150,62 @@ impl Worker {
     /// Waits for the outcome of the file at `file_index`. If the timeout expires first, returns an outcome based on the
     /// progress reports so far.
     pub fn wait_for_outcome(&self, file_index: usize) -> FileOutcome {
-        let Worker {
-            reports,
-            start_time,
-            timeout,
-        } = self;
-        let mut valid_key_count = 0;
-        let mut invalid_key = None;
-        let mut is_searching = false;
+        let mut progress = Progress::default();
         loop {
-            match reports.recv_timeout(timeout.saturating_sub(start_time.elapsed())) {
-                // Ignore late reports about an earlier file. The wait for that file has already timed out.
-                Ok((reported_file_index, _)) if reported_file_index < file_index => {}
-                Ok((_, Report::Done(file_outcome))) => return file_outcome,
-                Ok((_, Report::Key(key, Verdict::Invalid))) => invalid_key = Some(key),
-                Ok((_, Report::Key(_, verdict))) => {
-                    valid_key_count += usize::from(verdict == Verdict::Valid)
-                }
-                Ok((_, Report::Searching)) => is_searching = true,
-                Err(RecvTimeoutError::Timeout) if is_searching => {
-                    return FileOutcome {
-                        verdict: Some(Verdict::Valid),
-                        notes: vec![models::NOT_RULED_OUT.to_owned()],
-                        findings: json!([]),
-                        ..FileOutcome::default()
-                    };
-                }
+            let time_left = self.timeout.saturating_sub(self.start_time.elapsed());
+            let (reported_file_index, report) = match self.reports.recv_timeout(time_left) {
+                Ok(received) => received,
+                Err(RecvTimeoutError::Timeout) => return progress.outcome_at_timeout(self.timeout),
                 Err(RecvTimeoutError::Disconnected) => {
                     let text = "the checker failed; see the message above".to_owned();
                     return FileOutcome::without_results(Some(Verdict::Unknown), text);
                 }
-                Err(RecvTimeoutError::Timeout) => {
-                    let progress = match (&invalid_key, valid_key_count) {
-                        (Some(key), _) => format!("key {key} is not linearizable"),
-                        (None, 0) => "no key was decided by then".to_owned(),
-                        (None, 1) => "one key was decided, and is valid".to_owned(),
-                        (None, keys) => format!("{keys} keys were decided, and are valid"),
-                    };
-                    let verdict = invalid_key.map_or(Verdict::Unknown, |_| Verdict::Invalid);
-                    let text = format!("stopped after {} s: {progress}", timeout.as_secs_f64());
-                    return FileOutcome::without_results(Some(verdict), text);
-                }
+            };
+            // Ignore late reports about an earlier file. The wait for it has already timed out.
+            if reported_file_index < file_index {
+                continue;
+            }
+            match report {
+                Report::Done(file_outcome) => return file_outcome,
+                Report::Key(_, Verdict::Valid) => progress.valid_key_count += 1,
+                Report::Key(key, Verdict::Invalid) => progress.invalid_key = Some(key),
+                Report::Key(_, Verdict::Unknown) => {}
+                Report::Searching => progress.is_searching = true,
             }
         }
+    }
+}
+
+/// What the checker thread has reported about a file that it has not finished.
+#[derive(Default)]
+struct Progress {
+    valid_key_count: usize,
+    invalid_key: Option<String>,
+    is_searching: bool,
+}
+
+impl Progress {
+    fn outcome_at_timeout(&self, timeout: Duration) -> FileOutcome {
+        if self.is_searching {
+            return FileOutcome {
+                verdict: Some(Verdict::Valid),
+                notes: vec![models::NOT_RULED_OUT.to_owned()],
+                findings: json!([]),
+                ..FileOutcome::default()
+            };
+        }
+        let progress = match (&self.invalid_key, self.valid_key_count) {
+            (Some(key), _) => format!("key {key} is not linearizable"),
+            (None, 0) => "no key was decided by then".to_owned(),
+            (None, 1) => "one key was decided, and is valid".to_owned(),
+            (None, keys) => format!("{keys} keys were decided, and are valid"),
+        };
+        let verdict = match self.invalid_key {
+            Some(_) => Verdict::Invalid,
+            None => Verdict::Unknown,
+        };
+        let text = format!("stopped after {} s: {progress}", timeout.as_secs_f64());
+        FileOutcome::without_results(Some(verdict), text)
     }
 }
 

@@ -27,18 +27,23 @@ pub(super) fn latest_builds(argument: &Path, store: &Path) -> Result<BuildCompar
     }
     if !is_run(argument)
         && let Some(name) = argument.to_str()
-        && let Some(builds) =
-            BuildComparison::of_latest_builds(store, &Subject::Test(name.to_owned()))
-                .or_else(|| builds_of_newest(&runs_of_group(name, store)))
+        && let Some(builds) = builds_with_name(name, store)
     {
         return Ok(builds);
     }
+    // If the argument names no run at all, report that instead.
     resolve(argument, store)?;
     Err(usage_error(format_args!(
         "expected at least one more run to compare with {}; `{} list` shows all runs",
         argument.display(),
         own_program_name()
     )))
+}
+
+/// Compares the two latest builds in a test, or else in the newest test of a workload or a group.
+fn builds_with_name(name: &str, store: &Path) -> Option<BuildComparison> {
+    BuildComparison::of_latest_builds(store, &Subject::Test(name.to_owned()))
+        .or_else(|| builds_of_newest(&runs_of_group(name, store)))
 }
 
 /// Returns one run for each argument.
@@ -87,8 +92,8 @@ pub(super) fn side(arguments: &[PathBuf], store: &Path) -> Result<Vec<NamedRun>>
     Ok(side)
 }
 
-/// A path with runs takes precedence over a name. Any other file does not, because a program is
-/// often named after its workload.
+/// Returns the run that an argument refers to. A path with runs takes precedence over a name. Any
+/// other file does not, because a program is often named after its workload.
 fn resolve(argument: &Path, store: &Path) -> Result<NamedRun> {
     let path = if is_run(argument) {
         Some(argument.to_owned())
@@ -96,22 +101,24 @@ fn resolve(argument: &Path, store: &Path) -> Result<NamedRun> {
         run_argument::latest_run_within(argument, " and its build")
             .or_else(|| run_with_name(argument.to_str()?, store))
     };
-    match (path, run_argument::as_test_name(argument)) {
-        (Some(path), _) => Ok(NamedRun {
+    if let Some(path) = path {
+        return Ok(NamedRun {
             name: argument.to_owned(),
             path,
-        }),
-        (None, Some(name)) => Err(run_argument::no_run_error(name, store)),
-        (None, None) => Err(usage_error(format_args!(
-            "{} {}: expected the directory of a run, such as store/latest, or a store",
-            argument.display(),
-            if argument.is_dir() {
-                "has no run"
-            } else {
-                "is not a directory"
-            }
-        ))),
+        });
     }
+    if let Some(name) = run_argument::as_test_name(argument) {
+        return Err(run_argument::no_run_error(name, store));
+    }
+    let problem = if argument.is_dir() {
+        "has no run"
+    } else {
+        "is not a directory"
+    };
+    Err(usage_error(format_args!(
+        "{} {problem}: expected the directory of a run, such as store/latest, or a store",
+        argument.display()
+    )))
 }
 
 fn run_with_name(name: &str, store: &Path) -> Option<PathBuf> {
@@ -138,9 +145,13 @@ fn runs_of_group(name: &str, store: &Path) -> Vec<PathBuf> {
 
 /// Returns the directories that may be stores beside the default one, such as `old` and `old/store`.
 fn stores_nearby() -> impl Iterator<Item = PathBuf> {
-    let entries = fs::read_dir(".").into_iter().flatten().flatten();
-    let mut directories = Vec::from_iter(entries.map(|entry| PathBuf::from(entry.file_name())));
-    directories.retain(|directory| directory.is_dir());
+    let mut directories: Vec<PathBuf> = fs::read_dir(".")
+        .into_iter()
+        .flatten()
+        .filter_map(Result::ok)
+        .map(|entry| PathBuf::from(entry.file_name()))
+        .filter(|path| path.is_dir())
+        .collect();
     directories.sort();
     directories
         .into_iter()

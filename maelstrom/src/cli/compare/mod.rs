@@ -58,7 +58,8 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     }
     print(&comparison.builds.to_text());
     let has_directories = options.runs.len() > 1 && options.runs.iter().any(|run| run.is_dir());
-    if options.details || has_directories && options.vs.is_empty() {
+    let implies_details = has_directories && options.vs.is_empty();
+    if options.details || implies_details {
         print(&format!("\n{}", comparison.to_text().trim_end()));
     }
     Ok(0)

@@ -36,36 +36,11 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         name => name,
     };
     let program = find_book_program()?;
-    let catalog = Command::new(&program)
-        .arg("--catalog")
-        .output()
-        .with_context(|| format!("{}", program.display()))?;
-    let catalog: Vec<Json> = serde_json::from_slice(&catalog.stdout).context("the catalog")?;
-    let Some(challenge) = catalog.iter().find(|challenge| challenge["name"] == name) else {
-        let names: Vec<&str> = catalog
-            .iter()
-            .filter_map(|entry| entry["name"].as_str())
-            .collect();
-        bail!(
-            "there is no challenge {name:?}: there are {}. To run your own program, use --bin",
-            names.join(", ")
-        );
-    };
-    // The page's menu lists each step under its main name.
-    let step = options.node_args.get(1).map(|name| {
-        let name = json!(name);
-        let has_alias = |step: &&Json| {
-            step["aliases"]
-                .as_array()
-                .is_some_and(|aliases| aliases.contains(&name))
-        };
-        let step = challenge["steps"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .find(has_alias);
-        step.map_or(name, |step| step["name"].clone())
-    });
+    let challenge = find_challenge(&program, name)?;
+    let step = options
+        .node_args
+        .get(1)
+        .map(|name| main_step_name(&challenge, name));
     let latency = options.latency.filter(|latency| *latency > 0);
     // The page sends these simulation parameters with every request, and the user can change them.
     let parameters = json!({
@@ -75,8 +50,10 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         "seed": options.seed,
         "nodes": options.node_count,
     });
-    let mut workloads = workbench.workloads.iter();
-    let workload = workloads.find(|workload| challenge["workload"] == workload.name());
+    let workload = workbench
+        .workloads
+        .iter()
+        .find(|workload| challenge["workload"] == workload.name());
     let page_data = PageData {
         title: format!("{requested_name}, simulated"),
         // The page's script expects the parameters under the name `question`.
@@ -90,6 +67,40 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
     })?;
     Ok(0)
+}
+
+/// Returns the entry for the challenge `name` in the catalog that `program` prints.
+fn find_challenge(program: &Path, name: &str) -> Result<Json> {
+    let output = Command::new(program)
+        .arg("--catalog")
+        .output()
+        .with_context(|| format!("{}", program.display()))?;
+    let catalog: Vec<Json> = serde_json::from_slice(&output.stdout).context("the catalog")?;
+    if let Some(challenge) = catalog.iter().find(|challenge| challenge["name"] == name) {
+        return Ok(challenge.clone());
+    }
+    let names: Vec<&str> = catalog
+        .iter()
+        .filter_map(|entry| entry["name"].as_str())
+        .collect();
+    bail!(
+        "there is no challenge {name:?}: there are {}. To run your own program, use --bin",
+        names.join(", ")
+    )
+}
+
+/// Resolves the alias of a step, because the page's menu lists each step under its main name. Any
+/// other name is returned as it is.
+fn main_step_name(challenge: &Json, name: &str) -> Json {
+    let name = json!(name);
+    for step in challenge["steps"].as_array().into_iter().flatten() {
+        if let Some(aliases) = step["aliases"].as_array()
+            && aliases.contains(&name)
+        {
+            return step["name"].clone();
+        }
+    }
+    name
 }
 
 /// Returns the path of `glomers-book`, which must be in the same directory as Eddy.

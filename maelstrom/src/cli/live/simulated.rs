@@ -12,6 +12,9 @@ use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, RunPlan, TestSpec};
 use eddy_harness::host::Interrupts;
 use eddy_supervised_host::SupervisedHost;
 
+/// JavaScript's `Number.MAX_SAFE_INTEGER`.
+const JS_SAFE_INTEGER_MAX: u64 = (1 << f64::MANTISSA_DIGITS) - 1;
+
 /// Shows the cluster in a browser until the user presses Ctrl-C. The user can issue commands, for example to inject a
 /// fault. After each command, the browser requests a new simulated run that includes all commands so far. After Ctrl-C,
 /// this function replays the last run, stores its results, and returns its exit code.
@@ -30,7 +33,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .collect(),
         // Omit the seed if it is too large for a JavaScript number. The run still uses that seed, because `seed_of`
         // (below) falls back to it when a request has none.
-        seed: Some(seed.0).filter(|seed| *seed < 1 << f64::MANTISSA_DIGITS),
+        seed: (seed.0 <= JS_SAFE_INTEGER_MAX).then_some(seed.0),
         seconds: options
             .time_limit
             .filter(|limit| *limit != ENDLESS_TIME_LIMIT.as_secs()),

@@ -16,6 +16,7 @@ use crate::run::console::print;
 use crate::run::{run_in_memory, shrink};
 use crate::scheduler::{Challenge, HarnessChoice, RunPreferences};
 use crate::seed::Seed;
+use crate::simulation::Reduction;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
 use crate::views::challenge::ChallengeReport;
@@ -62,9 +63,10 @@ pub(super) fn take_challenge_argument(
     if suites.iter().any(|suite| suite.has_name(name)) {
         suites.retain(|suite| suite.has_name(name));
     }
-    if let Some(second_name) = words
-        .get(1)
-        .filter(|word| Suite::official().iter().any(|suite| suite.has_name(word)))
+    if let Some(second_name) = words.get(1)
+        && Suite::official()
+            .iter()
+            .any(|suite| suite.has_name(second_name))
     {
         bail!(
             "{name} and {second_name} are two challenges: name one, or a group such as 3. Arguments for the node follow \
@@ -213,6 +215,18 @@ fn shrink_and_print(
         return Ok(());
     }
 
+    assess_reduced_run(report, index, seed, reduction, bench, workbench)
+}
+
+/// Tests the suite at `index` again, with only the shrunk run, and prints the assessment.
+fn assess_reduced_run(
+    report: &ChallengeReport<'_>,
+    index: usize,
+    seed: Seed,
+    reduction: Reduction,
+    bench: Option<Bench>,
+    workbench: &Workbench,
+) -> Result<()> {
     // A swarm has one job, whatever the number of suites.
     let suites = if report.config.swarm {
         report.challenge.suites.clone()

@@ -52,8 +52,11 @@ pub(super) fn run_on_every_change(
             }
         };
         is_first_test = false;
-        if session.cancellation.reason() == Some(CancelReason::Signal)
-            || wait_for_next_test(end, &session, config, &mut files, &mut previous_runs).is_err()
+        if session.cancellation.reason() == Some(CancelReason::Signal) {
+            return Ok(end.exit_code());
+        }
+        if let Err(Interrupted) =
+            wait_for_next_test(end, &session, config, &mut files, &mut previous_runs)
         {
             return Ok(end.exit_code());
         }
@@ -220,12 +223,16 @@ impl WatchedFiles {
         if kind == FileKind::Code && program.files.is_compiled(path) {
             return None;
         }
-        let author = match (role_in_test, earlier_role, kind) {
-            (Role::Output, Some(Role::Output), _) => Author::Node,
-            (Role::Output, _, FileKind::Code) if self.may_be_built(program, path) => Author::Node,
-            _ => Author::User,
-        };
-        Some(author)
+        if role_in_test == Role::Input {
+            return Some(Author::User);
+        }
+        let was_output = earlier_role == Some(Role::Output);
+        let may_be_built = kind == FileKind::Code && self.may_be_built(program, path);
+        if was_output || may_be_built {
+            Some(Author::Node)
+        } else {
+            Some(Author::User)
+        }
     }
 
     /// Records the role of a file in the latest test, and returns its role before that test.

@@ -30,9 +30,12 @@ pub(super) fn run(
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
-    config.simulate |= (config.seeds.is_some() && !config.swarm) || bench == Some(Bench::Simulated);
-    check_runnable(&config, bench)?;
     let has_seeds = config.seeds.is_some();
+    let implies_simulation = has_seeds && !config.swarm;
+    if implies_simulation || bench == Some(Bench::Simulated) {
+        config.simulate = true;
+    }
+    check_runnable(&config, bench)?;
     let choice = choose_harness(config, bench, reporting, workbench)?;
     // There is one job per task, and only one task.
     let job = &choice.jobs[0];
