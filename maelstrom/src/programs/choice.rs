@@ -56,20 +56,23 @@ impl Programs {
         suite: &Suite,
     ) -> Option<MatchQuality> {
         let challenge = Challenge::for_suite(suite);
-        match candidate.purpose {
-            Purpose::Challenge { number, part } if number == challenge.number => match part {
-                None => Some(MatchQuality::Challenge),
-                Some(_) if part == challenge.part => Some(MatchQuality::Part),
-                Some(later_part) => {
-                    (part > challenge.part).then_some(MatchQuality::LaterPart(later_part))
-                }
-            },
-            _ => {
-                let challenges = self.probe_results.get(&candidate.path)?.as_ref().ok()?;
-                challenges
-                    .contains(&challenge.number)
-                    .then_some(MatchQuality::PassedProbe)
+        if let Purpose::Challenge { number, part } = candidate.purpose
+            && number == challenge.number
+        {
+            let Some(part) = part else {
+                return Some(MatchQuality::Challenge);
+            };
+            return match challenge.part {
+                Some(wanted) if part == wanted => Some(MatchQuality::Part),
+                Some(wanted) if part < wanted => None,
+                _ => Some(MatchQuality::LaterPart(part)),
+            };
+        }
+        match self.probe_results.get(&candidate.path) {
+            Some(Ok(numbers)) if numbers.contains(&challenge.number) => {
+                Some(MatchQuality::PassedProbe)
             }
+            _ => None,
         }
     }
 
@@ -117,8 +120,10 @@ impl Programs {
             .filter(|node| self.match_quality(node, suite) == Some(best_quality))
             .collect();
         best_matches.sort_by_key(|node| Reverse(node.modified_at));
-        if best_quality == MatchQuality::Challenge {
-            best_matches.splice(..0, self.node_for_earlier_part(suite));
+        if best_quality == MatchQuality::Challenge
+            && let Some(node) = self.node_for_earlier_part(suite)
+        {
+            best_matches.insert(0, node);
         }
         let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
@@ -144,21 +149,23 @@ impl Programs {
     /// is a node for part `a`.
     fn node_for_earlier_part(&self, suite: &Suite) -> Option<&Candidate> {
         let challenge = Challenge::for_suite(suite);
-        let earlier_parts = || {
-            self.candidates_of_kind(Kind::Node)
-                .filter_map(|node| match node.purpose {
-                    Purpose::Challenge { number, part }
-                        if number == challenge.number && part < challenge.part =>
-                    {
-                        Some((part?, node))
-                    }
-                    _ => None,
-                })
-        };
-        if earlier_parts().any(|(part, _)| part == 'a') {
+        let wanted_part = challenge.part?;
+        let mut earlier_parts = Vec::new();
+        for node in self.candidates_of_kind(Kind::Node) {
+            if let Purpose::Challenge { number, part } = node.purpose
+                && number == challenge.number
+                && let Some(part) = part
+                && part < wanted_part
+            {
+                earlier_parts.push((part, node));
+            }
+        }
+        if earlier_parts.iter().any(|(part, _)| *part == 'a') {
             return None;
         }
-        let (_, node) = earlier_parts().max_by_key(|(part, node)| (*part, node.modified_at))?;
+        let (_, node) = earlier_parts
+            .into_iter()
+            .max_by_key(|(part, node)| (*part, node.modified_at))?;
         Some(node)
     }
 
@@ -184,6 +191,7 @@ impl Programs {
             .filter(|file| !self.is_configured(file))
             .filter(is_possible_node)
             .collect();
+        // Files that mention the challenge come first, then better matches, then newer files.
         possible_nodes.sort_by_key(|file| {
             (
                 !mentions_challenge(file),

@@ -31,6 +31,9 @@ const INTERPRETERS: [(&str, &str); 3] = [("py", "python3"), ("js", "node"), ("rb
 /// The first bytes of ELF, Mach-O and Windows programs.
 const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
 
+/// How much of a file is read to find its magic number or its `#!` line.
+const HEADER_BYTES: u64 = 256;
+
 /// A binary contains one of these strings if it was built with a known node library. The known libraries are
 /// Maelstrom's Go library, the `maelstrom-node` crate, the Glomers runtime, and Eddy's starter templates.
 const LIBRARY_MARKERS: [&str; 3] = [
@@ -127,7 +130,7 @@ fn detect_format(file: &Path, name: &ProgramName) -> Option<Format> {
     }
     let mut first_bytes = Vec::new();
     File::open(file)
-        .and_then(|file| file.take(256).read_to_end(&mut first_bytes))
+        .and_then(|file| file.take(HEADER_BYTES).read_to_end(&mut first_bytes))
         .ok()?;
     if MAGIC_NUMBERS
         .iter()

@@ -62,27 +62,31 @@ impl Terminal<'_> {
             if self.input.read_line(&mut line)? == 0 {
                 bail!("the input ended before the question was answered");
             }
-            let picked_files: Option<Vec<&Candidate>> = match line.trim().to_lowercase().as_str() {
-                "y" | "yes" if files.len() == 1 => Some(files.to_vec()),
-                "n" | "no" | "none" => Some(Vec::new()),
-                numbers => numbers
-                    .split([' ', ','])
-                    .filter(|word| !word.is_empty())
-                    .map(|word| {
-                        files
-                            .get(word.parse::<usize>().ok()?.checked_sub(1)?)
-                            .copied()
-                    })
-                    .collect(),
-            };
-            if let Some(picked_files) =
-                picked_files.filter(|picked_files| picked_files.len() <= max_count)
+            if let Some(picked_files) = parse_answer(&line, files)
+                && picked_files.len() <= max_count
             {
                 writeln!(self.output)?;
                 return Ok(picked_files);
             }
             writeln!(self.output, "Expected {expected} from the list.")?;
         }
+    }
+}
+
+/// Returns the files that the user's answer selects, or `None` if the answer is invalid. The files
+/// are numbered from 1.
+fn parse_answer<'c>(answer: &str, files: &[&'c Candidate]) -> Option<Vec<&'c Candidate>> {
+    match answer.trim().to_lowercase().as_str() {
+        "y" | "yes" if files.len() == 1 => Some(files.to_vec()),
+        "n" | "no" | "none" => Some(Vec::new()),
+        numbers => numbers
+            .split([' ', ','])
+            .filter(|word| !word.is_empty())
+            .map(|word| {
+                let number: usize = word.parse().ok()?;
+                files.get(number.checked_sub(1)?).copied()
+            })
+            .collect(),
     }
 }
 
@@ -123,6 +127,11 @@ impl Programs {
             self.probe_nodes_of_unknown_purpose();
         }
         let text = self.choose_programs(suites, &confirmed_paths, &mut terminal)?;
+        self.save_answers(&text, &mut terminal)
+    }
+
+    /// Creates `scorecard.toml` with this text, and tells the user whether that worked.
+    fn save_answers(&self, text: &str, terminal: &mut Terminal<'_>) -> Result<()> {
         let file = self.config_path.display();
         match File::create_new(&self.config_path)
             .and_then(|mut output| output.write_all(text.as_bytes()))
@@ -171,13 +180,12 @@ impl Programs {
         let mut text = FILE_HEADER.to_owned();
         for suite in Suite::official() {
             let key = list::lookup_keys(&suite)[0];
+            let is_selected = selected_suites.iter().any(|other| other.name == suite.name);
             let chosen_node = match &self.best_matches(&suite)[..] {
                 [only_match] if confirmed_paths.contains(&only_match.path) => Some(*only_match),
-                tied_matches @ [_, _, ..]
-                    if selected_suites.iter().any(|other| other.name == suite.name) =>
-                {
+                matches if matches.len() > 1 && is_selected => {
                     let heading = format!("Which is your program for {key} {}?", suite.bin);
-                    terminal.pick_files(&heading, tied_matches, 1)?.pop()
+                    terminal.pick_files(&heading, matches, 1)?.pop()
                 }
                 _ => None,
             };

@@ -87,10 +87,11 @@ fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
     };
     let local_path = directory.join(program.trim_start_matches("./"));
     let should_search_path = !local_path.is_file() && !program.contains('/');
-    let installed_path = should_search_path
-        .then(|| on_path(Path::new(program)))
-        .flatten();
-    let path = installed_path.unwrap_or(local_path);
+    let path = if should_search_path {
+        on_path(Path::new(program)).unwrap_or(local_path)
+    } else {
+        local_path
+    };
     // Build a `Command` only to check that the program can be run.
     Command::new(&path, Vec::new())?;
     Ok(Program {
@@ -104,14 +105,15 @@ fn resolve_command(command: &str, directory: &Path) -> Result<Program> {
 impl Program {
     /// Returns whether `file` is the program's executable or one of its arguments.
     pub(super) fn uses(&self, file: &Path) -> bool {
+        let Ok(file) = file.canonicalize() else {
+            return false;
+        };
         let directory = self.directory.clone().unwrap_or_default();
-        let mut paths = self
-            .args
+        self.args
             .iter()
             .map(|word| directory.join(word))
-            .chain([self.path.clone()]);
-        file.canonicalize()
-            .is_ok_and(|file| paths.any(|path| path.canonicalize().is_ok_and(|path| path == file)))
+            .chain([self.path.clone()])
+            .any(|path| path.canonicalize().is_ok_and(|path| path == file))
     }
 
     /// Returns the executable and the arguments that the test harness should use to start this program.
@@ -136,11 +138,9 @@ impl Program {
             shell_quote(&directory.to_string_lossy()),
             shell_quote(&program.to_string_lossy())
         );
-        script.extend(
-            self.args
-                .iter()
-                .map(|word| format!(" {}", shell_quote(word))),
-        );
+        for word in &self.args {
+            script += &format!(" {}", shell_quote(word));
+        }
         ("/bin/sh".into(), vec!["-c".to_owned(), script])
     }
 }

@@ -120,17 +120,16 @@ impl Programs {
                 directory.display()
             );
         }
-        let default_file = directory.join(FILE_NAME);
-        let configured_programs =
-            match config_path.or(default_file.is_file().then_some(&default_file)) {
-                Some(config_path) => {
-                    list::read(config_path).with_context(|| config_path.display().to_string())?
-                }
-                None => BTreeMap::new(),
-            };
+        let is_explicit = config_path.is_some();
+        let config_path = config_path.map_or_else(|| directory.join(FILE_NAME), Path::to_owned);
+        let configured_programs = if is_explicit || config_path.is_file() {
+            list::read(&config_path).with_context(|| config_path.display().to_string())?
+        } else {
+            BTreeMap::new()
+        };
         Ok(Programs {
             directory: directory.to_owned(),
-            config_path: config_path.map_or(default_file, Path::to_owned),
+            config_path,
             configured_programs,
             candidates: search::find_candidates(directory, search::go_bin().as_deref()),
             probe_results: BTreeMap::new(),

@@ -130,9 +130,13 @@ impl ProgramName {
         }
     }
 
+    fn stem(&self) -> &Words {
+        &self.components[0]
+    }
+
     /// Returns whether any of `words` appears in the file stem or equals the extension.
     pub fn has_word(&self, words: &[&str]) -> bool {
-        self.components[0].contains_any(words)
+        self.stem().contains_any(words)
             || self
                 .extension
                 .as_deref()
@@ -141,7 +145,7 @@ impl ProgramName {
 
     /// Returns whether the file name without its extension equals `word`.
     pub fn has_stem(&self, word: &str) -> bool {
-        self.components[0].0 == [word]
+        self.stem().0 == [word]
     }
 
     /// Returns the Maelstrom workload that the path names, if that workload is not among Fly.io's challenges.
@@ -159,9 +163,7 @@ impl ProgramName {
     /// Returns whether this file takes precedence over `other`. A file in the repository root takes precedence over a
     /// file with the same stem in a subdirectory. For example, `maelstrom-echo` shadows `old/maelstrom-echo`.
     pub fn shadows(&self, other: &ProgramName) -> bool {
-        self.components.len() == 1
-            && other.components.len() > 1
-            && self.components[0] == other.components[0]
+        self.components.len() == 1 && other.components.len() > 1 && self.stem() == other.stem()
     }
 
     /// Infers what the program is for. If the path contains both a workload name and a challenge number, the workload
@@ -208,7 +210,7 @@ impl ProgramName {
     }
 
     pub fn confidence(&self) -> Confidence {
-        if self.components[0].is_certain() {
+        if self.stem().is_certain() {
             return Confidence::Certain;
         }
         let is_plausible = self
@@ -252,31 +254,18 @@ impl Words {
 
     /// Returns whether all words are typical of a solution's name.
     fn has_only_known_words(&self) -> bool {
-        self.0.iter().all(|word| {
-            challenge_for_word(word).is_some()
-                || word.parse::<u8>().is_ok()
-                || matches!(word.parse(), Ok('a'..='e'))
-                || TITLE_WORDS.iter().any(|(_, title, _)| title == word)
-                || [
-                    FILLER_WORDS,
-                    &SERIES_NAMES,
-                    &NUMBER_PREFIXES,
-                    &GENERIC_NAMES,
-                ]
-                .iter()
-                .any(|known_words| known_words.contains(&&**word))
-        })
+        self.0.iter().all(|word| is_known_word(word))
     }
 
-    /// Returns whether these words justify [`Confidence::Certain`].
+    /// Returns whether these words justify [`Confidence::Certain`]. That takes two of three clues:
+    /// a workload, a part such as `3a`, and a word such as `maelstrom` or `challenge`.
     fn is_certain(&self) -> bool {
         let has_workload = self.challenge_from_workload_name().is_some();
         let has_number_prefix = self.contains_any(&NUMBER_PREFIXES);
         let has_part = self.number_before_part_letter().is_some();
-        self.has_only_known_words()
-            && (self.contains_any(&SERIES_NAMES) && (has_workload || has_part)
-                || has_part && (has_workload || has_number_prefix)
-                || has_number_prefix && has_workload)
+        let names_series = has_number_prefix || self.contains_any(&SERIES_NAMES);
+        let clues = [has_workload, has_part, names_series];
+        self.has_only_known_words() && clues.into_iter().filter(|&clue| clue).count() >= 2
     }
 
     fn identifies_challenge(&self) -> bool {
@@ -326,11 +315,16 @@ impl Words {
     /// Returns the part of challenge `number` that the words specify. A part is specified by its letter, or by a word
     /// from its title.
     fn part(&self, number: u8) -> Option<char> {
-        let words = &self.0;
-        let letter = words.iter().enumerate().find_map(|(index, word)| {
-            // A letter directly before the challenge number is not a part letter. In `c3-broadcast`, for example, `c`
-            // stands for "challenge".
-            let is_prefix = words
+        self.part_from_letter(number)
+            .or_else(|| self.part_from_title(number))
+    }
+
+    fn part_from_letter(&self, number: u8) -> Option<char> {
+        self.0.iter().enumerate().find_map(|(index, word)| {
+            // A letter directly before the challenge number is not a part letter. In
+            // `c3-broadcast`, for example, `c` stands for "challenge".
+            let is_prefix = self
+                .0
                 .get(index + 1)
                 .is_some_and(|next| next.parse() == Ok(number));
             if is_prefix {
@@ -338,20 +332,36 @@ impl Words {
             } else {
                 part_letter(number, word)
             }
-        });
-        letter.or_else(|| {
-            let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {
-                *title_number == number && words.iter().any(|word| word.starts_with(title))
-            })?;
-            // The titles of 3d and 3e differ only in their endings: "Efficient Broadcast, Part I" and "Part II".
-            let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
-            Some(if part == 'd' && is_second_part {
-                'e'
-            } else {
-                part
-            })
         })
     }
+
+    fn part_from_title(&self, number: u8) -> Option<char> {
+        let words = &self.0;
+        let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {
+            *title_number == number && words.iter().any(|word| word.starts_with(title))
+        })?;
+        // The titles of 3d and 3e differ only in their endings: "Part I" and "Part II".
+        let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
+        if part == 'd' && is_second_part {
+            Some('e')
+        } else {
+            Some(part)
+        }
+    }
+}
+
+/// Returns whether `word` is typical of a solution's name.
+fn is_known_word(word: &str) -> bool {
+    let is_number = word.parse::<u8>().is_ok();
+    let is_part_letter = matches!(word.parse(), Ok('a'..='e'));
+    is_number
+        || is_part_letter
+        || challenge_for_word(word).is_some()
+        || TITLE_WORDS.iter().any(|(_, title, _)| *title == word)
+        || FILLER_WORDS.contains(&word)
+        || SERIES_NAMES.contains(&word)
+        || NUMBER_PREFIXES.contains(&word)
+        || GENERIC_NAMES.contains(&word)
 }
 
 fn challenge_for_word(word: &str) -> Option<u8> {

@@ -25,6 +25,32 @@ impl Programs {
     /// Returns the notes about the chosen programs. `programs[i]` is the program that was chosen for `suites[i]`, if
     /// any.
     pub(super) fn format_notes(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
+        let mut notes = self.format_unused_files(suites, programs);
+        let has_program = programs.iter().any(Option::is_some);
+        let entries = self.suggested_entries(suites, has_program);
+        let config_path = self.config_path.display();
+        if !entries.is_empty() {
+            let action = if self.config_path.exists() {
+                "add them to"
+            } else {
+                "save them as"
+            };
+            let _ = writeln!(
+                notes,
+                "\nTo choose the programs, check these lines and {action} {config_path}:\n\n  {}",
+                entries.join("\n  ")
+            );
+        } else if let Some(example) = self.example_entry(suites, has_program) {
+            let _ = writeln!(
+                notes,
+                "To use one of them, name it in {config_path} with a line such as {example}"
+            );
+        }
+        notes
+    }
+
+    /// Lists the files that were not used, with one line for each reason.
+    fn format_unused_files(&self, suites: &[Suite], programs: &[Option<Program>]) -> String {
         let is_used = |candidate: &Candidate| {
             self.is_configured(candidate)
                 || programs
@@ -47,11 +73,16 @@ impl Programs {
         for (reason, paths) in paths_by_reason {
             let _ = writeln!(notes, "Not used ({reason}): {}", paths.join(", "));
         }
+        notes
+    }
+
+    /// Returns the lines to suggest for `scorecard.toml`. `has_program` says whether a program was
+    /// chosen for any challenge.
+    fn suggested_entries(&self, suites: &[Suite], has_program: bool) -> Vec<String> {
         let mut suggestions: Vec<Suggestion> = self
             .unconfigured_suites(suites)
             .filter_map(|suite| self.suggested_entry(suite))
             .collect();
-        let has_program = programs.iter().any(Option::is_some);
         if !has_program {
             suggestions.extend(self.suggestions_for_other_workloads());
         }
@@ -59,7 +90,7 @@ impl Programs {
         // nothing to test if there is no other program.
         let has_other_program =
             has_program || suggestions.iter().any(|suggestion| !suggestion.is_doubtful);
-        let entries: Vec<String> = suggestions
+        suggestions
             .into_iter()
             .map(|Suggestion { entry, is_doubtful }| {
                 if is_doubtful && has_other_program {
@@ -68,42 +99,23 @@ impl Programs {
                     entry
                 }
             })
-            .collect();
-        if !entries.is_empty() {
-            let action = if self.config_path.exists() {
-                "add them to"
-            } else {
-                "save them as"
-            };
-            let _ = writeln!(
-                notes,
-                "\nTo choose the programs, check these lines and {action} {}:\n\n  {}",
-                self.config_path.display(),
-                entries.join("\n  ")
-            );
-        } else if let Some(suite) = self
+            .collect()
+    }
+
+    /// Returns an example of an entry for the first challenge that has no program, if there is a
+    /// file that the user might want to name.
+    fn example_entry(&self, suites: &[Suite], has_program: bool) -> Option<String> {
+        let suite = self
             .unconfigured_suites(suites)
-            .find(|suite| self.program_for(suite).is_none())
-        {
-            let unnamed_file = self
-                .startable_files()
-                .find(|file| file.kind != Kind::Node && file.purpose == Purpose::Unknown);
-            let example = match unnamed_file {
-                Some(file) if !has_program => Some(self.format_entry(suite, file)),
-                _ => self
-                    .unconfirmed_files()
-                    .next()
-                    .map(|_| list::format_entry(suite, None, "./my-node")),
-            };
-            if let Some(example) = example {
-                let _ = writeln!(
-                    notes,
-                    "To use one of them, name it in {} with a line such as {example}",
-                    self.config_path.display(),
-                );
-            }
+            .find(|suite| self.program_for(suite).is_none())?;
+        let unnamed_file = self
+            .startable_files()
+            .find(|file| file.kind != Kind::Node && file.purpose == Purpose::Unknown);
+        if !has_program && let Some(file) = unnamed_file {
+            return Some(self.format_entry(suite, file));
         }
-        notes
+        let has_unconfirmed_file = self.unconfirmed_files().next().is_some();
+        has_unconfirmed_file.then(|| list::format_entry(suite, None, "./my-node"))
     }
 
     /// Returns the files that an entry could start, apart from tools and shell scripts.
@@ -134,9 +146,7 @@ impl Programs {
 
     /// Returns why a candidate is not used, or `None` if the candidate is not worth mentioning.
     fn unused_reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
-        let is_among =
-            |others: Vec<&Candidate>| others.iter().any(|other| other.path == candidate.path);
-        let matches_suite = |suite: &Suite| self.match_quality(candidate, suite).is_some();
+        let is_among = |others: Vec<&Candidate>| contains_file(&others, candidate);
         let lacks_only_permission = |suite: &Suite| {
             self.program_for(suite).is_none()
                 && self.unconfirmed_matches(suite).is_empty()
@@ -152,32 +162,44 @@ impl Programs {
             // An *external* file is a binary in Go's `bin` directory whose source is not in the user's repository. It
             // may belong to another project. Mention it only if it could be the program for an unconfigured suite.
             Kind::Unconfirmed if candidate.is_external => {
-                self.unconfigured_suites(suites)
-                    .find(|suite| is_among(self.unconfirmed_matches(suite)))?;
+                let could_be_used = self
+                    .unconfigured_suites(suites)
+                    .any(|suite| is_among(self.unconfirmed_matches(suite)));
+                if !could_be_used {
+                    return None;
+                }
                 "its source is not here"
             }
             Kind::Unconfirmed => "not clearly a node, so it was not started",
-            Kind::Node
-                if self
-                    .unconfigured_suites(suites)
-                    .any(|suite| is_among(self.best_matches(suite))) =>
-            {
-                "several programs fit the same challenge"
-            }
-            Kind::Node if suites.iter().any(matches_suite) => {
-                "another program fits better or is newer"
-            }
-            Kind::Node => match (candidate.purpose, self.probe_results.get(&candidate.path)) {
-                (Purpose::OtherWorkload, _) => {
-                    "for another workload; name it in scorecard.toml to test it"
-                }
-                (Purpose::Challenge { .. }, _) => "for a challenge that was not selected",
-                (_, Some(Ok(_))) => "did not answer the requests of any selected challenge",
-                (_, Some(Err(error))) => return Some(format!("{error:#}")),
-                (_, None) => "the path names no challenge",
-            },
+            Kind::Node => return Some(self.unused_node_reason(candidate, suites)),
         };
         Some(reason.to_owned())
+    }
+
+    /// Returns why a candidate is not used although it is a node.
+    fn unused_node_reason(&self, node: &Candidate, suites: &[Suite]) -> String {
+        let is_tied = self
+            .unconfigured_suites(suites)
+            .any(|suite| contains_file(&self.best_matches(suite), node));
+        if is_tied {
+            return "several programs fit the same challenge".to_owned();
+        }
+        if suites
+            .iter()
+            .any(|suite| self.match_quality(node, suite).is_some())
+        {
+            return "another program fits better or is newer".to_owned();
+        }
+        let reason = match node.purpose {
+            Purpose::OtherWorkload => "for another workload; name it in scorecard.toml to test it",
+            Purpose::Challenge { .. } => "for a challenge that was not selected",
+            Purpose::Unknown => match self.probe_results.get(&node.path) {
+                Some(Ok(_)) => "did not answer the requests of any selected challenge",
+                Some(Err(error)) => return format!("{error:#}"),
+                None => "the path names no challenge",
+            },
+        };
+        reason.to_owned()
     }
 
     /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and ends with a
@@ -194,16 +216,7 @@ impl Programs {
         }
         let options = [best_matches, possible_nodes].concat();
         let (best_option, alternatives) = options.split_first()?;
-        // A confirmed node or an external file is always trusted. Any other file needs evidence that no alternative
-        // has: it mentions the request types of a challenge, or is named after one and is not a shell script.
-        let has_evidence = !best_option.mentioned_challenges.is_empty()
-            || best_option.name.confidence() > Confidence::Weak && !best_option.is_shell_script;
-        let alternative_has_evidence = alternatives
-            .iter()
-            .any(|other| !other.mentioned_challenges.is_empty());
-        let is_doubtful = best_option.kind != Kind::Node
-            && !best_option.is_external
-            && (!has_evidence || alternative_has_evidence);
+        let is_doubtful = !is_trusted(best_option, alternatives);
         let mut entry = self.format_entry(suite, best_option);
         if !alternatives.is_empty() {
             let paths: Vec<&str> = alternatives
@@ -214,4 +227,21 @@ impl Programs {
         }
         Some(Suggestion { entry, is_doubtful })
     }
+}
+
+/// Returns whether `file` is probably the challenge's node. A confirmed node or an external file is
+/// always trusted. Any other file needs evidence that no alternative has: it mentions the request
+/// types of a challenge, or is named after one and is not a shell script.
+fn is_trusted(file: &Candidate, alternatives: &[&Candidate]) -> bool {
+    if file.kind == Kind::Node || file.is_external {
+        return true;
+    }
+    let mentions_challenge = |file: &Candidate| !file.mentioned_challenges.is_empty();
+    let has_node_name = file.name.confidence() > Confidence::Weak && !file.is_shell_script;
+    let has_evidence = mentions_challenge(file) || has_node_name;
+    has_evidence && !alternatives.iter().copied().any(mentions_challenge)
+}
+
+fn contains_file(files: &[&Candidate], file: &Candidate) -> bool {
+    files.iter().any(|other| other.path == file.path)
 }

@@ -61,20 +61,23 @@ pub(super) fn find_candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candida
         .iter()
         .filter_map(|file| inspect(&root.join(file), file.display().to_string(), file))
         .collect();
-    let is_under_root = |directory: &Path| {
-        let directory = directory.canonicalize().ok();
-        let root = root.canonicalize().ok();
-        directory
-            .zip(root)
-            .is_some_and(|(directory, root)| directory.starts_with(root))
-    };
-    if let Some(go_bin) = go_bin.filter(|directory| !is_under_root(directory)) {
+    if let Some(go_bin) = go_bin
+        && !is_under(go_bin, root)
+    {
         let sources = go_sources(root, &files);
         if !sources.is_empty() || candidates.is_empty() {
             candidates.extend(installed_candidates(go_bin, &sources));
         }
     }
     candidates
+}
+
+/// Returns whether `directory` is `root` or lies below it, once symbolic links are resolved.
+fn is_under(directory: &Path, root: &Path) -> bool {
+    match (directory.canonicalize(), root.canonicalize()) {
+        (Ok(directory), Ok(root)) => directory.starts_with(root),
+        _ => false,
+    }
 }
 
 /// Returns the relative paths of all files under `root`, down to the given depth.
@@ -129,11 +132,7 @@ pub(super) fn go_bin() -> Option<PathBuf> {
 fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let to_candidate = |file: PathBuf| {
         let path = go_bin.join(&file);
-        let display_path = std::env::home_dir()
-            .and_then(|home| Some(Path::new("~").join(path.strip_prefix(home).ok()?)))
-            .unwrap_or_else(|| path.clone())
-            .display()
-            .to_string();
+        let display_path = abbreviate_home(&path);
         // The last argument of `inspect` is the path from which it infers the challenge. If the program has exactly one
         // source directory, prepend that directory, because the directory's name may identify the challenge.
         match sources.get(&file).map(Vec::as_slice) {
@@ -156,6 +155,16 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
         .collect()
 }
 
+/// Formats a path, with `~` in place of the home directory.
+fn abbreviate_home(path: &Path) -> String {
+    if let Some(home) = std::env::home_dir()
+        && let Ok(rest) = path.strip_prefix(home)
+    {
+        return Path::new("~").join(rest).display().to_string();
+    }
+    path.display().to_string()
+}
+
 /// Finds the Go programs among `files`. Returns a map from each program's installed name to its source directories.
 fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'a Path>> {
     let mut sources: BTreeMap<PathBuf, Vec<&Path>> = BTreeMap::new();
@@ -173,12 +182,11 @@ fn go_sources<'a>(root: &Path, files: &'a [PathBuf]) -> BTreeMap<PathBuf, Vec<&'
 /// Returns the name of the binary that `go install` builds from a source file, or `None` if the file is not in a `main`
 /// package.
 fn go_program_name(file: &Path) -> Option<String> {
-    if file.extension()? != "go"
-        || !fs::read_to_string(file)
-            .ok()?
-            .lines()
-            .any(|line| line.trim_end() == "package main")
-    {
+    if file.extension()? != "go" {
+        return None;
+    }
+    let source = fs::read_to_string(file).ok()?;
+    if !source.lines().any(|line| line.trim_end() == "package main") {
         return None;
     }
     let directory = file.parent()?;

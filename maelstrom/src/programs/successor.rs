@@ -27,23 +27,26 @@ pub(crate) fn command_for_next(
     };
     let program = Path::new(&command[index]);
     let is_same_workload = solved.number == next.number;
-    let sibling = sibling_for(program, next).or_else(|| {
-        if is_same_workload {
-            None
-        } else {
-            sibling_for(program, Challenge { part: None, ..next })
-        }
-    });
-    match sibling.filter(|file| file != program) {
-        Some(file) => Some([&command[..index], &[file.display().to_string()]].concat()),
-        None => is_same_workload.then(|| command.to_vec()),
+    let mut sibling = sibling_for(program, next);
+    if sibling.is_none() && !is_same_workload {
+        sibling = sibling_for(program, Challenge { part: None, ..next });
     }
+    if let Some(file) = sibling
+        && file != program
+    {
+        let mut next_command = command[..index].to_vec();
+        next_command.push(file.display().to_string());
+        return Some(next_command);
+    }
+    is_same_workload.then(|| command.to_vec())
 }
 
 /// Returns a program with the same directory and extension as `program` that is named after a challenge.
 fn sibling_for(program: &Path, Challenge { number, part }: Challenge) -> Option<PathBuf> {
-    let directory = program.is_file().then(|| program.with_file_name("."))?;
-    fs::read_dir(directory)
+    if !program.is_file() {
+        return None;
+    }
+    fs::read_dir(program.with_file_name("."))
         .ok()?
         .flatten()
         .map(|entry| program.with_file_name(entry.file_name()))
