@@ -91,8 +91,13 @@ impl TestConfig {
 /// Returns the first paragraph of clap's message. The remaining paragraphs only show the usage of `eddy test`.
 fn error_summary(error: &clap::Error) -> String {
     let text = error.to_string();
-    let lines = text.trim_start_matches("error: ").lines().map(str::trim);
-    let problem = Vec::from_iter(lines.take_while(|line| !line.is_empty())).join(" ");
+    let first_paragraph: Vec<&str> = text
+        .trim_start_matches("error: ")
+        .lines()
+        .map(str::trim)
+        .take_while(|line| !line.is_empty())
+        .collect();
+    let problem = first_paragraph.join(" ");
     if error.kind() == ErrorKind::UnknownArgument {
         format!(
             "{problem}\nExpected options of `eddy test`. Arguments for the node follow after a second --"
@@ -137,13 +142,14 @@ pub fn workload_option_values(
     matches: &ArgMatches,
     workloads: &Workloads,
 ) -> BTreeMap<String, String> {
-    let names = all_options(workloads).into_keys();
-    let values = names.filter_map(|name| {
-        // Use `try_get_one`, because `get_one` could panic for a subcommand that lacks the workload options.
-        let value = matches.try_get_one::<String>(&name).ok()??.clone();
-        Some((name, value))
-    });
-    values.collect()
+    let mut values = BTreeMap::new();
+    for name in all_options(workloads).into_keys() {
+        // `get_one` could panic for a subcommand that lacks the workload options.
+        if let Ok(Some(value)) = matches.try_get_one::<String>(&name) {
+            values.insert(name, value.clone());
+        }
+    }
+    values
 }
 
 /// Returns all workload options by name. Each value holds the option's specification and the names of the workloads

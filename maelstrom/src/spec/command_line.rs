@@ -7,6 +7,7 @@ use std::time::Duration;
 pub use eddy_harness::text::shell_quote;
 
 use super::config::DEFAULT_NEMESIS_INTERVAL;
+use super::node_names::DEFAULT_NODE_COUNT;
 use super::values::Concurrency;
 use super::{TestConfig, TestSpec};
 use crate::check::Availability;
@@ -151,6 +152,23 @@ impl TestConfig {
         words
     }
 
+    /// Sets the shortest option that gives the nodes these names.
+    fn select_nodes(&mut self, nodes: &[String]) {
+        // The default nodes, `n1` to `n5`, need no option. `--crashes` has another default.
+        let are_default = nodes.len() == DEFAULT_NODE_COUNT
+            && self.crashes.is_none()
+            && are_numbered_from(nodes, 1);
+        if are_numbered_from(nodes, 0) {
+            // `--node-count` names the nodes from `n0` upward.
+            self.node_count = Some(nodes.len() as u64);
+        } else if nodes.len() == 1 {
+            // Use `--node`, because `--nodes` would mistake a numeric name for a count.
+            self.node = nodes.to_vec();
+        } else if !are_default {
+            self.nodes = Some(nodes.join(","));
+        }
+    }
+
     /// Returns the arguments of `eddy test`, quoted for a shell.
     pub fn to_shell(&self) -> String {
         Vec::from_iter(self.to_args().iter().map(|word| shell_quote(word))).join(" ")
@@ -168,7 +186,6 @@ impl TestSpec {
         let settings = &self.settings;
         // `with_unknown_nodes` returns the workload's default settings. The nodes are handled separately below.
         let defaults = Settings::with_unknown_nodes(&*self.workload);
-        let node_count = settings.nodes.len();
         let clients = non_default(
             self.workload.concurrency_for(settings),
             settings.concurrency,
@@ -222,18 +239,7 @@ impl TestSpec {
             node_args: config.node_args,
             ..TestConfig::default()
         };
-        // `--node-count` names the nodes from `n0` upward. The default nodes, `n1` to `n5`, need no option.
-        if are_numbered_from(&settings.nodes, 0) {
-            canonical.node_count = Some(node_count as u64);
-        } else if node_count == 1 {
-            // Use `--node` for a single node, because `--nodes` would mistake a numeric name for a count.
-            canonical.node.clone_from(&settings.nodes);
-        } else if node_count != 5
-            || config.crashes.is_some()
-            || !are_numbered_from(&settings.nodes, 1)
-        {
-            canonical.nodes = Some(settings.nodes.join(","));
-        }
+        canonical.select_nodes(&settings.nodes);
         canonical
     }
 }
@@ -241,8 +247,10 @@ impl TestSpec {
 /// Returns whether the nodes have consecutive names, such as `n1`, `n2` and `n3`. `first` is the number in the first
 /// name.
 fn are_numbered_from(nodes: &[String], first: usize) -> bool {
-    let mut numbered = nodes.iter().enumerate();
-    numbered.all(|(i, node)| *node == format!("n{}", first + i))
+    nodes
+        .iter()
+        .enumerate()
+        .all(|(i, node)| *node == format!("n{}", first + i))
 }
 
 #[cfg(test)]

@@ -319,12 +319,13 @@ impl TestConfig {
     /// Returns the adversary if `--nemesis` includes it. The adversary is a nemesis that watches the run to choose its
     /// faults. If `--nemesis` also includes `kill`, the adversary decides when to kill nodes.
     pub fn adversary(&self) -> Option<Adversary> {
-        let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
-        Some(if self.has_fault(KILL_FAULT) {
-            adversary.with_kills()
+        if !self.has_fault(Adversary::NAME) {
+            None
+        } else if self.has_fault(KILL_FAULT) {
+            Some(Adversary::new().with_kills())
         } else {
-            adversary
-        })
+            Some(Adversary::new())
+        }
     }
 
     /// Returns the names of the faults that start and stop on a timer. The adversary is not such a fault. If the

@@ -132,7 +132,8 @@ impl TestSpec {
             .workload
             .data_model()
             .is_some_and(DataModel::allows_redirects);
-        if config.require_failover && !(has_quorums && self.settings.nodes.len() >= 3) {
+        let can_fail_over = has_quorums && self.settings.nodes.len() >= 3;
+        if config.require_failover && !can_fail_over {
             warnings.push("--require-failover needs at least three nodes, and a workload such as lin-kv that may have a leader".to_owned());
         }
         let has_faults = !config.faults().is_empty() || config.swarm;
@@ -186,28 +187,7 @@ impl TestConfig {
             self.latency.unwrap_or(0),
             self.latency_dist.unwrap_or_default(),
         )?;
-        let defaults = Settings::with_unknown_nodes(&*workload);
-        let mut settings = Settings {
-            rate: self.rate.unwrap_or(defaults.rate),
-            latency: latency.mean(),
-            time_limit: self
-                .time_limit
-                .map_or(defaults.time_limit, Duration::from_secs),
-            availability: self.availability,
-            nodes,
-            ..defaults
-        };
-        for option in workload.options() {
-            if let Some(value) = self.workload_options.get(&*option.name) {
-                settings.options.set(option.name, value);
-            }
-        }
-        settings.rate = workload.derived_rate(&settings).unwrap_or(settings.rate);
-        settings.concurrency = match self.concurrency {
-            Some(Concurrency { count, per_node }) if per_node => count * settings.nodes.len(),
-            Some(Concurrency { count, .. }) => count,
-            None => workload.concurrency_for(&settings),
-        };
+        let settings = self.workload_settings(&workload, nodes, latency);
         values::check_client_count(&settings)?;
         self.check_faults(&available_faults(&workbench.faults, &workload, &settings))?;
         self.check_adversary(&settings)?;
@@ -238,6 +218,38 @@ impl TestConfig {
             RunPlan::new(&spec, spec.config.first_seed())?;
         }
         Ok(spec)
+    }
+
+    /// Returns the workload's default settings, overridden by these options.
+    fn workload_settings(
+        &self,
+        workload: &AnyWorkload,
+        nodes: Vec<String>,
+        latency: Latency,
+    ) -> Settings {
+        let defaults = Settings::with_unknown_nodes(&**workload);
+        let mut settings = Settings {
+            rate: self.rate.unwrap_or(defaults.rate),
+            latency: latency.mean(),
+            time_limit: self
+                .time_limit
+                .map_or(defaults.time_limit, Duration::from_secs),
+            availability: self.availability,
+            nodes,
+            ..defaults
+        };
+        for option in workload.options() {
+            if let Some(value) = self.workload_options.get(&*option.name) {
+                settings.options.set(option.name, value);
+            }
+        }
+        settings.rate = workload.derived_rate(&settings).unwrap_or(settings.rate);
+        settings.concurrency = match self.concurrency {
+            Some(Concurrency { count, per_node }) if per_node => count * settings.nodes.len(),
+            Some(Concurrency { count, .. }) => count,
+            None => workload.concurrency_for(&settings),
+        };
+        settings
     }
 
     /// If the test uses the *adversary*, checks that there is at least one client per node. The adversary is a nemesis

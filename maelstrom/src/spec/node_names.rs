@@ -6,6 +6,9 @@ use super::TestConfig;
 use crate::history::read_text;
 use eddy_harness::limits::NODES;
 
+/// The size of Maelstrom's default cluster, whose nodes are numbered from 1.
+pub(super) const DEFAULT_NODE_COUNT: usize = 5;
+
 /// The maximum length of a node name, in bytes. Node names are also used as file names.
 const NAME_BYTES_MAX: usize = 64;
 
@@ -62,7 +65,7 @@ fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
     }
     names.extend(config.node.iter().cloned());
     if names.is_empty() {
-        names.extend((1..=5).map(|node| format!("n{node}")));
+        names.extend((1..=DEFAULT_NODE_COUNT).map(|node| format!("n{node}")));
     }
     Ok(names)
 }

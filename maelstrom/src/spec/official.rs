@@ -15,6 +15,16 @@ use crate::workload::Workloads;
 /// The only option that Fly.io lets the user choose freely.
 const UNCONSTRAINED_OPTION: &str = "topology";
 
+/// The options that change a run in ways that its [`RunRecord`] does not fully describe.
+const UNRECORDED_OPTIONS: [&str; 6] = [
+    "--schedule",
+    "--from",
+    "--swarm",
+    "--crashes",
+    "--preempt",
+    "--shrunk",
+];
+
 /// The official test for one of Fly.io's challenges.
 #[derive(Clone, Debug)]
 pub struct OfficialTest {
@@ -121,18 +131,12 @@ impl Conditions {
     /// `--swarm`, `--crashes`, `--preempt` or `--shrunk`, because `record` does not fully describe such a run.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
-        let mut options = words.iter().take_while(|word| *word != "--");
-        if options.any(|word| {
-            [
-                "--schedule",
-                "--from",
-                "--swarm",
-                "--crashes",
-                "--preempt",
-                "--shrunk",
-            ]
-            .contains(&word.split('=').next().unwrap_or_default())
-        }) {
+        let has_unrecorded_option = words
+            .iter()
+            .take_while(|word| *word != "--")
+            .filter_map(|word| word.split('=').next())
+            .any(|name| UNRECORDED_OPTIONS.contains(&name));
+        if has_unrecorded_option {
             return None;
         }
         Some(Conditions::from_options(record))

@@ -48,12 +48,15 @@ impl TestSpec {
         {
             return None;
         }
+        sample_seeds().find(|&seed| self.ends_split(seed) && self.exercises_partitions(seed))
+    }
+
+    /// Returns whether the load of the run with `seed` ends in a partition of a suitable length.
+    fn ends_split(&self, seed: Seed) -> bool {
         let time_limit = self.settings.time_limit;
-        sample_seeds().find(|&seed| {
-            self.partitioning_nemesis(seed).is_some_and(|nemesis| {
-                let time = nemesis.time_split_at_end(&self.settings.nodes, seed, time_limit);
-                PARTITIONED_FRACTION_RANGE.contains(&time.div_duration_f64(time_limit))
-            }) && self.exercises_partitions(seed)
+        self.partitioning_nemesis(seed).is_some_and(|nemesis| {
+            let time = nemesis.time_split_at_end(&self.settings.nodes, seed, time_limit);
+            PARTITIONED_FRACTION_RANGE.contains(&time.div_duration_f64(time_limit))
         })
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use super::SuiteTag;
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
-use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
+use crate::nemesis::{Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
 use crate::simulation::{Configuration, FaultKind, Outage, Reduction};
@@ -228,25 +228,21 @@ impl RunPlan<'_> {
         let config = &self.test.config;
         let faults = self.test.faults_for(&self.settings);
         let mut periodic_fault_names = config.periodic_faults();
+        let mut schedules = Vec::new();
         if self.swarm_sample.is_some() {
             periodic_fault_names
                 .retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
+        } else if let Some(adversary) = config.adversary() {
+            schedules.push(adversary.always());
         }
-        let adversary = if self.swarm_sample.is_some() {
-            None
-        } else {
-            config.adversary()
-        };
-        let periodic_schedules = periodic_fault_names
-            .iter()
-            .map(|name| faults.find(name).expect("the test's faults exist"))
-            .map(|spec| spec.schedule(config.nemesis_interval()));
-        adversary
-            .map(Adversary::always)
-            .into_iter()
-            .chain(periodic_schedules)
-            .chain(self.swarm_sample.iter().flat_map(Configuration::schedules))
-            .collect()
+        for name in &periodic_fault_names {
+            let fault = faults.find(name).expect("the test's faults exist");
+            schedules.push(fault.schedule(config.nemesis_interval()));
+        }
+        if let Some(sample) = &self.swarm_sample {
+            schedules.extend(sample.schedules());
+        }
+        schedules
     }
 
     /// Returns a one-line description of the run's parameters, except for the seed.
@@ -310,7 +306,9 @@ impl RunPlan<'_> {
             if let Some(last) = fault_descriptions.last_mut() {
                 *last += &format!(" every {:?}", config.nemesis_interval());
             }
-            fault_descriptions.extend(config.adversary().map(|adversary| adversary.name()));
+            if let Some(adversary) = config.adversary() {
+                fault_descriptions.push(adversary.name());
+            }
         }
         match (&config.schedule, &self.commands) {
             (Some(file), Some(commands)) => {

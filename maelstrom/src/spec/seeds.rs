@@ -41,24 +41,22 @@ impl FromStr for Seeds {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Seeds, String> {
-        let seeds = match text.split_once("..") {
-            None => text
-                .parse()
-                .ok()
-                .filter(|count| *count > 0)
-                .map(Seeds::Count),
-            Some((first, last)) => first
-                .parse()
-                .ok()
-                .zip(last.parse().ok())
-                .filter(|(first, last)| first <= last)
-                .map(|(first, last)| Seeds::Range(first..=last)),
-        };
-        seeds.ok_or_else(|| {
+        parse_seeds(text).ok_or_else(|| {
             "must be a positive number of seeds, such as 200, or the first and last seed, such as 201..400"
                 .to_owned()
         })
     }
+}
+
+/// Parses a positive count or a nonempty range.
+fn parse_seeds(text: &str) -> Option<Seeds> {
+    let Some((first, last)) = text.split_once("..") else {
+        let count = text.parse().ok()?;
+        return (count > 0).then_some(Seeds::Count(count));
+    };
+    let first: u64 = first.parse().ok()?;
+    let last: u64 = last.parse().ok()?;
+    (first <= last).then_some(Seeds::Range(first..=last))
 }
 
 impl fmt::Display for Seeds {

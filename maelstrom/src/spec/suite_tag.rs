@@ -81,8 +81,9 @@ impl SuiteTag {
 
     /// Returns the names of the suites for a table, such as `3d, 3e`. Returns `None` if there are no tags.
     pub fn format_names(tags: &[SuiteTag]) -> Option<String> {
+        let first = tags.first()?;
         let names: Vec<&str> = tags.iter().map(|tag| tag.suite.short_name()).collect();
-        let suffix = if tags.first()?.has_custom_options {
+        let suffix = if first.has_custom_options {
             " (modified)"
         } else {
             ""
@@ -136,7 +137,9 @@ fn serialize_targets<S: Serializer>(
     targets: &BTreeMap<Metric, f64>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    let by_key = targets.iter().map(|(metric, it)| (metric_key(metric), it));
+    let by_key = targets
+        .iter()
+        .map(|(metric, target)| (metric_key(metric), target));
     BTreeMap::from_iter(by_key).serialize(serializer)
 }
 
