@@ -29,10 +29,15 @@ pub(super) fn variable_stamps(text: &ProgramText) -> BTreeSet<String> {
 /// Returns the variables in which two [stamps](super::Files::stamp) differ. Returns none if the files differ too, because
 /// other code may merely name other variables.
 pub fn changed_variables(before: &str, after: &str) -> BTreeSet<String> {
-    let [before, after] = [before, after].map(|stamp| BTreeSet::from_iter(stamp.split(' ')));
-    before
-        .symmetric_difference(&after)
-        .map(|word| Some(word.split_once('=')?.0.to_owned()))
-        .collect::<Option<_>>()
-        .unwrap_or_default()
+    let words_before: BTreeSet<&str> = before.split(' ').collect();
+    let words_after: BTreeSet<&str> = after.split(' ').collect();
+    let mut names = BTreeSet::new();
+    for word in words_before.symmetric_difference(&words_after) {
+        // A word without `=` is the stamp of a file.
+        let Some((name, _)) = word.split_once('=') else {
+            return BTreeSet::new();
+        };
+        names.insert(name.to_owned());
+    }
+    names
 }

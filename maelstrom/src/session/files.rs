@@ -70,52 +70,75 @@ impl ProgramText {
 }
 
 impl Files {
+    /// Finds the files of a command line, and computes their stamp.
     pub fn of(program: &Path, arguments: &[String]) -> Files {
         let name = Path::new(program.file_name().unwrap_or_default());
         let is_installed = is_installed(program);
         let mut files = Files::named_by(program, arguments, is_installed);
-        let mut stamped = vec![program.to_owned()];
-        stamped.extend(arguments.iter().map(PathBuf::from));
-        let mut candidates = stamped[1..].to_vec();
+        let mut candidates: Vec<PathBuf> = arguments.iter().map(PathBuf::from).collect();
+        let mut command_paths = vec![program.to_owned()];
+        command_paths.extend_from_slice(&candidates);
         candidates.extend(files.search_script(program));
         // The command line of an installed tool is a script too, as in `python3 -m node` or `go run .`.
         if is_installed {
             let text = format!("{} {}", name.display(), arguments.join(" "));
             candidates.extend(files.search(&text, Path::new("."), None));
         }
+        let settings = files.guess(program, candidates, &command_paths);
+        let other_code = files
+            .guessed
+            .iter()
+            .filter(|file| !command_paths.contains(file) && !files.is_compiled(file));
+        let stamps: Vec<String> = command_paths
+            .iter()
+            .chain(other_code)
+            .chain(&settings)
+            .filter_map(|path| file_stamp(path))
+            .chain(variable_stamps(&files.text(arguments)))
+            .collect();
+        files.stamp = stamps.join(" ");
+        files
+    }
+
+    /// Fills `guessed` with the code among `candidates`, and with the code that those files name in
+    /// turn. Returns the settings files that the search finds, apart from `command_paths`.
+    fn guess(
+        &mut self,
+        program: &Path,
+        mut candidates: Vec<PathBuf>,
+        command_paths: &[PathBuf],
+    ) -> BTreeSet<PathBuf> {
         let mut seen = BTreeSet::from_iter(program.canonicalize());
         let mut settings = BTreeSet::new();
-        while !candidates.is_empty() && files.guessed.len() < FILES_MAX {
+        while !candidates.is_empty() && self.guessed.len() < FILES_MAX {
             for file in std::mem::take(&mut candidates) {
-                if has_extension(&file, SETTINGS_EXTENSIONS) && !stamped.contains(&file) {
-                    settings.extend(file.canonicalize());
-                } else if is_code(&file) && file.canonicalize().is_ok_and(|path| seen.insert(path))
+                if has_extension(&file, SETTINGS_EXTENSIONS) && !command_paths.contains(&file) {
+                    if let Ok(path) = file.canonicalize() {
+                        settings.insert(path);
+                    }
+                } else if is_code(&file)
+                    && let Ok(path) = file.canonicalize()
+                    && seen.insert(path)
                 {
-                    candidates.extend(files.search_script(&file));
-                    files.guessed.push(file);
+                    candidates.extend(self.search_script(&file));
+                    self.guessed.push(file);
                 }
             }
         }
-        files.guessed.retain(|file| !files.named.contains(file));
-        files.guessed.truncate(FILES_MAX);
-        let is_input = |file: &&PathBuf| !stamped.contains(file) && !files.is_compiled(file);
-        let inputs = stamped.iter().chain(files.guessed.iter().filter(is_input));
-        let stamps = inputs
-            .chain(&settings)
-            .filter_map(|path| file_stamp(path))
-            .chain(variable_stamps(&files.text(arguments)));
-        files.stamp = Vec::from_iter(stamps).join(" ");
-        files
+        self.guessed.retain(|file| !self.named.contains(file));
+        self.guessed.truncate(FILES_MAX);
+        settings
     }
 
     /// Reads the program's code. An interpreter is left out, because it contains almost every word.
     pub(super) fn text(&self, arguments: &[String]) -> ProgramText {
         let is_only_file = self.named.len() + self.guessed.len() == 1;
+        let is_own_code = |file: &Path| !is_installed(file) && !self.is_compiled(file);
         let code = self
             .named
             .iter()
             .chain(&self.guessed)
-            .filter(|file| is_only_file || !is_installed(file) && !self.is_compiled(file))
+            .filter(|file| is_only_file || is_own_code(file))
             .filter_map(|file| fs::read(file).ok());
         ProgramText(code.chain([arguments.join(" ").into_bytes()]).collect())
     }
@@ -130,19 +153,22 @@ impl Files {
         let tool_in = |script: &str| shell_words(script).find_map(BuildTool::at);
         let script = read_shell_script(program);
         let tool = BuildTool::at(program).or_else(|| tool_in(script.as_ref()?));
+        // An installed script is a shim for an interpreter, as in pyenv.
+        let is_wrapper_script = script.is_some() && !is_installed;
         let mut files = Files {
             named: vec![program.to_owned()],
-            // An installed script is a shim for an interpreter, as in pyenv.
-            has_wrapper: tool.is_some() || script.is_some() && !is_installed,
+            has_wrapper: tool.is_some() || is_wrapper_script,
             tool,
             ..Files::default()
         };
         let is_shell = is_one_of(program, SHELLS);
         for (index, argument) in arguments.iter().enumerate() {
-            let path = Path::new(argument);
-            let script = if files.has_wrapper {
+            if files.has_wrapper {
                 break;
-            } else if is_code(path) || is_shell && path.is_file() {
+            }
+            let path = Path::new(argument);
+            let is_shell_input = is_shell && path.is_file();
+            let script = if is_code(path) || is_shell_input {
                 files.named.push(path.to_owned());
                 read_shell_script(path)
             } else {
@@ -162,23 +188,16 @@ impl Files {
 
     /// Returns the paths that the words of a script may stand for. If it compiles, the sources beside it count too.
     fn search(&mut self, text: &str, directory: &Path, extension: Option<&OsStr>) -> Vec<PathBuf> {
-        let words = text.split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c));
+        let words: BTreeSet<&str> = text
+            .split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c))
+            .filter(|word| word.contains(char::is_alphabetic))
+            .collect();
         let suffix = extension.unwrap_or("py".as_ref());
-        let mut paths = Vec::new();
-        for word in BTreeSet::from_iter(words.filter(|word| word.contains(char::is_alphabetic))) {
-            // A script may put its own directory in front of a path.
-            let file = directory.join(word.trim_start_matches('/'));
-            // Python and Java separate the parts of a path with dots.
-            let module = directory.join(word.trim_matches(['.', '/']).replace('.', "/"));
-            paths.extend([
-                file.with_extension(suffix),
-                module.with_extension(suffix),
-                file,
-            ]);
-            // A directory such as `/tmp` holds other people's code.
-            paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
-        }
-        let mut files = Vec::from_iter(paths.into_iter().flat_map(files_at));
+        let mut files: Vec<PathBuf> = words
+            .into_iter()
+            .flat_map(|word| paths_for_word(word, directory, suffix))
+            .flat_map(files_at)
+            .collect();
         if is_shell_script(text, extension)
             && shell_words(text).any(|word| is_one_of(word, BUILD_WORDS))
         {
@@ -191,16 +210,39 @@ impl Files {
     }
 }
 
+/// Returns the paths that a word may stand for in a script with this directory and extension.
+fn paths_for_word(word: &str, directory: &Path, extension: &OsStr) -> Vec<PathBuf> {
+    // A script may put its own directory in front of a path.
+    let file = directory.join(word.trim_start_matches('/'));
+    // Python and Java separate the parts of a path with dots.
+    let module = directory.join(word.trim_matches(['.', '/']).replace('.', "/"));
+    let mut paths = vec![
+        file.with_extension(extension),
+        module.with_extension(extension),
+        file,
+    ];
+    // The word itself counts only as a file. A directory such as `/tmp` holds other people's code.
+    if Path::new(word).is_file() {
+        paths.push(word.into());
+    }
+    paths
+}
+
 /// Returns whether a file holds code. Other files may be the node's output.
 pub fn is_code(file: &Path) -> bool {
-    let mut prefix = [0; 4];
     file.is_file()
-        && (has_extension(file, CODE_EXTENSIONS)
-            || is_source(file)
-            || File::open(file).is_ok_and(|mut file| file.read_exact(&mut prefix).is_ok())
-                && CODE_PREFIXES
-                    .iter()
-                    .any(|code_prefix| prefix.starts_with(code_prefix)))
+        && (has_extension(file, CODE_EXTENSIONS) || is_source(file) || has_code_prefix(file))
+}
+
+fn has_code_prefix(path: &Path) -> bool {
+    let mut prefix = [0; 4];
+    let is_read = File::open(path)
+        .and_then(|mut file| file.read_exact(&mut prefix))
+        .is_ok();
+    is_read
+        && CODE_PREFIXES
+            .iter()
+            .any(|code_prefix| prefix.starts_with(code_prefix))
 }
 
 /// Returns whether a file is for a compiler to read.
@@ -234,8 +276,10 @@ fn files_at(path: PathBuf) -> BTreeSet<PathBuf> {
 
 /// Returns the text of a file, unless the file is large or binary.
 fn read_script(file: &Path) -> Option<String> {
-    let is_small = file.metadata().ok()?.len() <= SCRIPT_BYTES_MAX;
-    is_small.then(|| fs::read_to_string(file).ok())?
+    if file.metadata().ok()?.len() > SCRIPT_BYTES_MAX {
+        return None;
+    }
+    fs::read_to_string(file).ok()
 }
 
 fn read_shell_script(file: &Path) -> Option<String> {

@@ -1,4 +1,5 @@
-//! Owns the life of a command that tests programs: which build of each program it tests, and why it stops early.
+//! Holds the state of a command that tests programs: which build of each program it tests, and why
+//! it stops early.
 //!
 //! A command gets its [`Session`] from the [`Workbench`](crate::Workbench), and passes it on in each
 //! [`TestSpec`](crate::spec::TestSpec). The [`Monitor`] beside it tells other threads how far one run has come.
@@ -107,8 +108,16 @@ impl Session {
                 return Ok(program.clone());
             }
         }
-        let command = Command::new(path, arguments.to_vec())?;
-        let files = Files::of(&command.program, arguments);
+        let program = Arc::new(self.load_program(Command::new(path, arguments.to_vec())?));
+        if let Some(programs) = &mut programs {
+            programs.push(program.clone());
+        }
+        Ok(program)
+    }
+
+    /// Finds the files of a command. Unless this is the default session, also pins its build.
+    fn load_program(&self, command: Command) -> Program {
+        let files = Files::of(&command.program, &command.arguments);
         let mut followed = BTreeSet::new();
         let mut build = match self.builds.as_deref() {
             Some(builds) => {
@@ -120,17 +129,13 @@ impl Session {
         };
         build.tool = files.tool;
         build.stamp = files.stamp.clone();
-        let program = Arc::new(Program {
+        Program {
             build,
             files,
             snapshots: followed.into_iter().map(Snapshot::take).collect(),
             written_at_start: OnceLock::new(),
             shared_files: SharedFiles::from_now(),
-        });
-        if let Some(programs) = &mut programs {
-            programs.push(program.clone());
         }
-        Ok(program)
     }
 
     /// Returns the program that the session saw first.
@@ -144,7 +149,7 @@ impl Builds {
         self.programs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets each build look for changes until `end` is closed, and prints what follows from them.
+    /// Lets each build look for changes until `end` is closed, and prints each notice once.
     fn poll_until(&self, end: &mpsc::Receiver<()>) {
         let mut notices = BTreeSet::new();
         let mut is_running = true;

@@ -101,7 +101,11 @@ impl Status {
         let now = Instant::now();
         self.position = Some(position);
         self.reported_at = is_real_time.then_some(now);
-        if self.step.is_none() && now - *self.sampled_at.get_or_insert(now) >= SAMPLE_INTERVAL {
+        if self.step.is_some() {
+            return;
+        }
+        let sampled_at = *self.sampled_at.get_or_insert(now);
+        if now - sampled_at >= SAMPLE_INTERVAL {
             self.sampled_at = Some(now);
             self.repetition = repeating_message();
         }
@@ -151,8 +155,13 @@ impl Status {
         if self.step.is_some() {
             return 1.0;
         }
-        self.position()
-            .and_then(|position| Some(position.time.div_duration_f64(position.total?).min(1.0)))
-            .unwrap_or(0.0)
+        match self.position() {
+            Some(Position {
+                time,
+                total: Some(total),
+                ..
+            }) => time.div_duration_f64(total).min(1.0),
+            _ => 0.0,
+        }
     }
 }

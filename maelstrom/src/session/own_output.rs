@@ -28,7 +28,8 @@ impl OwnOutput {
         }
         let mut processes: Vec<PathBuf> = entries(Path::new("/proc")).collect();
         while let Some(index) = processes.iter().position(|path| output.is_read_by(path)) {
-            for descriptor in entries(&processes.swap_remove(index).join("fd")) {
+            let reader = processes.swap_remove(index);
+            for descriptor in entries(&reader.join("fd")) {
                 output.add(descriptor.metadata());
             }
         }
@@ -46,11 +47,14 @@ impl OwnOutput {
     }
 
     fn add(&mut self, stream: io::Result<Metadata>) {
-        match stream {
-            Ok(pipe) if pipe.file_type().is_fifo() => self.pipes.insert(identity(&pipe)),
-            Ok(file) => self.files.insert(identity(&file)),
-            Err(_) => false,
+        let Ok(metadata) = stream else {
+            return;
         };
+        if metadata.file_type().is_fifo() {
+            self.pipes.insert(identity(&metadata));
+        } else {
+            self.files.insert(identity(&metadata));
+        }
     }
 
     /// Returns whether the process with this directory in `/proc` has the output as its stdin.

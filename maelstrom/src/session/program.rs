@@ -1,4 +1,4 @@
-//! Follows the files of a program through one command, and tells the user's edits from what the test has built.
+//! Tracks the files of a program during one command, and distinguishes edits from build products.
 //!
 //! A wrapper builds before its node answers `init`. So a file that is first written after the first cluster has started
 //! is not one of its products, and a later change of that file is an edit.
@@ -17,7 +17,8 @@ pub struct Program {
     pub files: Files,
     /// The files whose changes do not stop the command.
     pub snapshots: Vec<Snapshot>,
-    /// Those of them that were written until the first cluster had started or failed to. Maelstrom never sets this.
+    /// The files in `snapshots` that were written before the first cluster had started or failed to
+    /// start. A run on Maelstrom never sets this.
     pub written_at_start: OnceLock<Vec<PathBuf>>,
     pub(super) shared_files: SharedFiles,
 }

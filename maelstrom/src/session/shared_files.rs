@@ -106,38 +106,25 @@ impl SharedFiles {
     /// Returns the files below `directory` that the program with this text seems to have written.
     fn find(&self, directory: &Path, text: &ProgramText) -> BTreeSet<PathBuf> {
         let output = LazyCell::new(OwnOutput::find);
-        // A library may add the extension, and the program a number or a node's ID such as `n0`.
-        let is_named = |path: &PathBuf| {
-            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-            stem.split(|c: char| !c.is_alphabetic())
-                .all(|word| text.mentions(word.trim_end_matches('n')))
+        let mut files = BTreeSet::new();
+        let Ok(entries) = fs::read_dir(directory) else {
+            return files;
         };
-        let is_of_tool = |entry: &DirEntry| {
-            TOOL_DIRECTORIES
-                .iter()
-                .any(|name| entry.file_name() == *name)
-        };
-        fs::read_dir(directory)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|entry| entry.path())
-            .filter(is_named)
-            .flat_map(|path| {
-                WalkDir::new(path)
-                    .into_iter()
-                    .filter_entry(|entry| !is_of_tool(entry))
-                    .take(ENTRIES_MAX)
-            })
-            .flatten()
-            .filter(|entry| {
-                entry
+        for path in entries.flatten().map(|entry| entry.path()) {
+            if !is_named_in(text, &path) {
+                continue;
+            }
+            for entry in walk(&path) {
+                let file = entry.path();
+                let is_written = entry
                     .metadata()
-                    .is_ok_and(|metadata| self.is_written(&metadata))
-            })
-            .map(DirEntry::into_path)
-            .filter(|file| !is_code(file) && !may_be_own_output(file, &output, text))
-            .collect()
+                    .is_ok_and(|metadata| self.is_written(&metadata));
+                if is_written && !is_code(file) && !may_be_own_output(file, &output, text) {
+                    files.insert(entry.into_path());
+                }
+            }
+        }
+        files
     }
 
     fn is_from_earlier_command(&self, file: &Path) -> bool {
@@ -149,6 +136,27 @@ impl SharedFiles {
         let period = self.since..=SystemTime::now();
         file.is_file() && file.modified().is_ok_and(|time| period.contains(&time))
     }
+}
+
+/// Returns whether the program's text contains every word of a file's name.
+fn is_named_in(text: &ProgramText, path: &Path) -> bool {
+    // A library may add the extension, and the program a number or a node's ID such as `n0`.
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    stem.split(|c: char| !c.is_alphabetic())
+        .all(|word| text.mentions(word.trim_end_matches('n')))
+}
+
+/// Returns up to [`ENTRIES_MAX`] entries at and below `path`, outside the [`TOOL_DIRECTORIES`].
+fn walk(path: &Path) -> impl Iterator<Item = DirEntry> {
+    WalkDir::new(path)
+        .into_iter()
+        .filter_entry(|entry| {
+            !TOOL_DIRECTORIES
+                .iter()
+                .any(|name| entry.file_name() == *name)
+        })
+        .take(ENTRIES_MAX)
+        .flatten()
 }
 
 /// Returns the directory in which nodes run. Maelstrom uses Java's temporary directory, which ignores `TMPDIR` on Linux.
