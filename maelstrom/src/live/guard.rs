@@ -18,10 +18,10 @@ pub(super) struct Guard {
 impl Guard {
     pub fn new(address: SocketAddr) -> Guard {
         let port = address.port();
-        let token_halves = [Seed::from_entropy(), Seed::from_entropy()].map(|part| part.0);
+        let (Seed(first_half), Seed(second_half)) = (Seed::from_entropy(), Seed::from_entropy());
         Guard {
             port,
-            token: format!("{:08x}{:08x}", token_halves[0], token_halves[1]),
+            token: format!("{first_half:08x}{second_half:08x}"),
         }
     }
 

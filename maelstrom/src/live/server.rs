@@ -38,6 +38,11 @@ const LOG_TAIL_BYTES: u64 = 64 * 1024;
 /// clock. That alone is not enough, because the user can pause the cluster's clock.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
+// The HTTP statuses for the outcomes of a command.
+const OK: u16 = 200;
+const REFUSED: u16 = 409;
+const TIMED_OUT: u16 = 504;
+
 impl Site for Arc<Live> {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         self.guard.admit(request)
@@ -73,8 +78,8 @@ impl Live {
         Some(match segments {
             [] => Response::redirect_with_slash(&self.guard.base_url()),
             [""] => Response::html(page::render_page(self)),
-            ["state"] => Response::json(200, &self.state().summary(now())),
-            ["requests"] => Response::json(200, &json!(self.workload.requests())),
+            ["state"] => Response::json(OK, &self.state().summary(now())),
+            ["requests"] => Response::json(OK, &json!(self.workload.requests())),
             ["schedule"] => Response::text(self.state().commands_as_text()),
             ["nodes", node, "log"] => self.read_log_tail(node),
             ["events"] => Response::event_stream(self.stream.subscribe(last_event_id(request))),
@@ -95,17 +100,16 @@ impl Live {
         let candidates = self.state().candidate_nodes(now());
         for node in candidates {
             let response = self.send_to_node(&nodes[node], body.clone());
-            let status = response.status();
-            // Tell the load balancer whether the node replied (200) or timed out (504).
-            if [200, 504].contains(&status) {
-                let has_replied = status == 200;
-                self.state()
-                    .balancer
-                    .record_outcome(node, has_replied, now());
-            }
-            if status != 409 {
-                return response;
-            }
+            let has_replied = match response.status() {
+                REFUSED => continue,
+                OK => true,
+                TIMED_OUT => false,
+                _ => return response,
+            };
+            self.state()
+                .balancer
+                .record_outcome(node, has_replied, now());
+            return response;
         }
         Response::json_error(503, "No node is running.")
     }
@@ -133,15 +137,15 @@ impl Live {
             wake();
         }
         match response_receiver.recv_timeout(RESPONSE_TIMEOUT) {
-            Ok(steering::Response::Done) => Response::json(200, &json!({ "done": true })),
-            Ok(steering::Response::Reply(body)) => Response::json(200, &body),
-            Ok(steering::Response::Refused(reason)) => Response::json_error(409, &reason),
+            Ok(steering::Response::Done) => Response::json(OK, &json!({ "done": true })),
+            Ok(steering::Response::Reply(body)) => Response::json(OK, &body),
+            Ok(steering::Response::Refused(reason)) => Response::json_error(REFUSED, &reason),
             Ok(steering::Response::Timeout) => Response::json_error(
-                504,
+                TIMED_OUT,
                 "The node did not answer in time. The request may or may not have taken effect.",
             ),
             Err(RecvTimeoutError::Timeout) => {
-                Response::json_error(504, "There was no answer within two minutes.")
+                Response::json_error(TIMED_OUT, "There was no answer within two minutes.")
             }
             Err(RecvTimeoutError::Disconnected) => {
                 Response::json_error(503, "The cluster is ending, or has ended.")
@@ -179,13 +183,15 @@ impl Live {
 /// The ID may also be in the query parameter `after`. Only one tab per browser reads the event stream, on behalf of all
 /// tabs. If another tab takes over, it opens a new connection and passes the ID in `after`.
 fn last_event_id(request: &Request<()>) -> Option<u64> {
-    let id = request.headers().get("Last-Event-ID");
+    let header_id = request
+        .headers()
+        .get("Last-Event-ID")
+        .and_then(|id| id.to_str().ok());
     let query = request.uri().query().unwrap_or_default();
     let query_id = query
         .split('&')
         .find_map(|pair| pair.strip_prefix("after="));
-    let id = id.and_then(|id| id.to_str().ok()).or(query_id);
-    id?.parse().ok()
+    header_id.or(query_id)?.parse().ok()
 }
 
 fn with_json_body(text: &[u8], handler: impl FnOnce(Json) -> Response) -> Response {

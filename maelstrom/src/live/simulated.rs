@@ -247,11 +247,11 @@ pub(crate) fn serve_simulation(
         Ok((parameters, run))
     };
     // Run once up front, so that configuration errors appear before the user opens the page.
-    let mut last_run = compute_run(&first_request)?;
+    let (mut last_parameters, mut last_run) = compute_run(&first_request)?;
     let page_data = PageData {
         title: format!("{}, simulated", workload.name()),
         question: json!(RunRequest {
-            seconds: Some(last_run.0.seconds),
+            seconds: Some(last_parameters.seconds),
             ..first_request
         }),
         requests: workload.requests(),
@@ -260,14 +260,15 @@ pub(crate) fn serve_simulation(
     serve_cluster_page(&page_data, port, |body| {
         let request = serde_json::from_str::<RunRequest>(body).context("invalid request");
         match request.and_then(|request| compute_run(&request)) {
-            Ok(run) => {
+            Ok((parameters, run)) => {
+                last_parameters = parameters;
                 last_run = run;
-                run_to_json(&last_run.1).to_string()
+                run_to_json(&last_run).to_string()
             }
             Err(error) => json!({ "error": format!("{error:#}") }).to_string(),
         }
     })?;
-    Ok(last_run)
+    Ok((last_parameters, last_run))
 }
 
 /// Converts a run to the JSON that the page expects.

@@ -29,6 +29,9 @@ const MAX_TEXT_CHARS: usize = 1000;
 /// includes only a sample: every 2nd message, or every 4th, and so on.
 const MAX_MESSAGES_PER_EVENT: u64 = 150;
 
+/// The estimated size of one message in the message log.
+const LOG_BYTES_PER_MESSAGE: u64 = 300;
+
 /// The current state of the run.
 pub(super) struct State {
     settings: Settings,
@@ -111,13 +114,9 @@ impl State {
     pub fn apply(&mut self, updates: Updates) -> Changes {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
-            stride: 1,
+            stride: sampling_stride(lines.len() as u64),
             ..Changes::default()
         };
-        // Choose the sampling interval. The number of messages is estimated at one per 300 bytes of the log.
-        while lines.len() as u64 / 300 / changes.stride > MAX_MESSAGES_PER_EVENT {
-            changes.stride *= 2;
-        }
         for line in lines.lines() {
             // Eddy wrote this log itself, so every line parses.
             if let Ok(Some(event)) = MessageEvent::parse(line) {
@@ -246,17 +245,15 @@ impl State {
     /// Returns the whole state as JSON, for the page and for `GET /state`.
     pub fn summary(&mut self, now: Instant) -> Json {
         let now = self.elapsed_time(now);
-        let nodes = self.settings.nodes.iter().map(|node| {
+        let mut nodes = serde_json::Map::new();
+        for node in &self.settings.nodes {
             let node_summary = self.tracker.node_summary(node);
             let state = faults::node_status(&self.faults, node);
             let reported_state = self.reported_states.get(node);
-            (
-                node.clone(),
-                // The key `knows` holds the node's inferred state, and the key `said` holds its self-reported state.
-                json!({ "state": state, "knows": node_summary, "said": reported_state }),
-            )
-        });
-        let nodes: serde_json::Map<String, Json> = nodes.collect();
+            // `knows` holds the node's inferred state, and `said` holds its self-reported state.
+            let entry = json!({ "state": state, "knows": node_summary, "said": reported_state });
+            nodes.insert(node.clone(), entry);
+        }
         json!({
             "workload": self.workload.name(),
             // The time is not rounded, because rounding down could make the latest event appear to be in the future.
@@ -272,6 +269,16 @@ impl State {
             "is-over": self.is_over,
         })
     }
+}
+
+/// Returns the sampling interval for this many bytes of the message log. It is a power of two.
+fn sampling_stride(log_bytes: u64) -> u64 {
+    let message_count = log_bytes / LOG_BYTES_PER_MESSAGE;
+    let mut stride = 1;
+    while message_count / stride > MAX_MESSAGES_PER_EVENT {
+        stride *= 2;
+    }
+    stride
 }
 
 impl Changes {

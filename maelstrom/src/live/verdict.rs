@@ -69,12 +69,15 @@ fn summary(results: &Results, history_end: Duration) -> Json {
     let analysis = results.workload().to_edn();
     let checker_error = analysis.get("error").and_then(Value::as_str);
     let explanation = explanation.or(checker_error.map(str::to_owned));
+    let verdict = if is_invalid {
+        "invalid"
+    } else if checker_error.is_some() {
+        Verdict::Unknown.name()
+    } else {
+        NO_ANOMALY_VERDICT
+    };
     json!({
-        "verdict": match checker_error {
-            _ if is_invalid => "invalid",
-            Some(_) => Verdict::Unknown.name(),
-            None => NO_ANOMALY_VERDICT,
-        },
+        "verdict": verdict,
         "anomalies": results.workload_failures(),
         "explanation": explanation,
         "until": history_end.as_secs_f64(),
