@@ -40,12 +40,13 @@ pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
+    } else if results
+        .iter()
+        .all(|result| result.is_passing() || result.is_excused_by_overload())
+    {
+        0
     } else {
-        u8::from(
-            !results
-                .iter()
-                .all(|result| result.is_passing() || result.is_excused_by_overload()),
-        )
+        1
     }
 }
 

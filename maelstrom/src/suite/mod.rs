@@ -190,6 +190,7 @@ impl Suite {
                 || suite.challenge_group() == Some(name)
         };
         let mut suites: Vec<Suite> = suites.into_iter().filter(is_selected).collect();
+        // The official challenges come first.
         suites.sort_by_key(|suite| suite.challenge.is_none());
         if suites.is_empty() {
             let problem = match name {
@@ -253,8 +254,9 @@ impl Suite {
             return;
         }
         let is_lifted = |metric: &Metric| *metric != Metric::Ok;
-        self.has_lifted_targets |= self.limits.keys().any(is_lifted)
-            || self.goal_policy != GoalPolicy::Waived && !self.goals.is_empty();
+        let lifts_limit = self.limits.keys().any(is_lifted);
+        let lifts_goal = self.goal_policy != GoalPolicy::Waived && !self.goals.is_empty();
+        self.has_lifted_targets |= lifts_limit || lifts_goal;
         self.limits.retain(|metric, _| !is_lifted(metric));
         self.goals.clear();
     }
