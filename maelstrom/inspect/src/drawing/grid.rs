@@ -15,7 +15,9 @@ pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let min_column_width = widest_text(grid) + 20.0;
     let column_count = grid.columns.len().max(1) as f64;
     let column_width = match layout {
-        Layout::Wide => ((1200.0 - cells_x) / column_count).clamp(min_column_width, 120.0),
+        Layout::Wide => ((1200.0 - cells_x) / column_count)
+            .min(120.0)
+            .max(min_column_width),
         Layout::Narrow => (350.0 / column_count).max(min_column_width * 0.85),
     };
     let row_height = if is_wide { 48.0 } else { 64.0 };
@@ -87,6 +89,24 @@ fn draw_row_name(pen: &mut Pen<'_>, name: &str, cells_x: f64, y: f64, layout: La
         Layout::Narrow => {
             let line = wrap(name, pen.font_size, 340.0).concat();
             pen.text("small start", (6.0, y + 10.0), &line);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn column_grows_to_fit_a_long_offset() {
+        let offset = i64::MAX.to_string();
+        let grid = Grid {
+            title: "offset of key 1".to_owned(),
+            columns: vec![offset.clone()],
+            rows: Vec::new(),
+        };
+        for layout in [Layout::Wide, Layout::Narrow] {
+            assert!(draw(&grid, "a lost write", layout).contains(&offset));
         }
     }
 }
