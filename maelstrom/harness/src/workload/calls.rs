@@ -87,9 +87,10 @@ impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
         fields.end()?;
         let mut value = invocation.value.clone();
         if let Value::Map(entries) = &mut value {
-            for (name, field) in result_fields {
-                entries.insert(Value::keyword(name), field);
-            }
+            let new_entries = result_fields
+                .into_iter()
+                .map(|(name, field)| (Value::keyword(name), field));
+            entries.extend(new_entries);
         }
         Ok(Step::Ok(value))
     }

@@ -56,7 +56,8 @@ pub use self::register::INITIAL_SYMBOL;
 /// search takes several seconds and about 100 MB of memory.
 const BUDGET: usize = 10_000_000;
 
-/// The first search for a key gets the budget divided by this number.
+/// Unless a key's written values are all distinct, its first search gets the budget divided by this
+/// number.
 const INITIAL_BUDGET_DIVISOR: usize = 50;
 
 /// The search budget for a key whose written values are all distinct. The budget is enough for a
