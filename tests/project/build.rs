@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
+use test_support::markdown::code_blocks;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -47,6 +48,15 @@ fn sources(path: &Path) -> String {
     }
 }
 
+/// Returns the Markdown in the doc comments of Rust source code.
+fn doc_comments(source: &str) -> String {
+    source
+        .split_inclusive('\n')
+        .map(str::trim_start)
+        .filter_map(|line| line.strip_prefix("///").or(line.strip_prefix("//!")))
+        .collect()
+}
+
 #[test]
 fn targets_whose_tests_are_turned_off_have_none() {
     for package in metadata()["packages"].as_array().unwrap() {
@@ -64,8 +74,8 @@ fn targets_whose_tests_are_turned_off_have_none() {
                 "{file:?} has tests: remove `test = false` from its Cargo.toml"
             );
 
-            let mut code_blocks = text.split("```").skip(1).step_by(2);
-            let has_doctests = kind == "lib" && code_blocks.any(|block| !block.starts_with("text"));
+            let has_doctests = kind == "lib"
+                && code_blocks(&doc_comments(&text)).any(|block| block.info != "text");
             assert!(
                 target["doctest"] == true || !has_doctests,
                 "{file:?} has doctests: remove `doctest = false` from its Cargo.toml"

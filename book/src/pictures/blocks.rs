@@ -1,5 +1,7 @@
 //! Rewrites the fenced code blocks of a README, and finds the `make lesson-NAME` commands in its text.
 
+use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+
 /// The prefix of the `make` commands that replay a *run*, which is a named simulation. Each challenge's README is a
 /// lesson that presents several runs.
 const COMMAND_PREFIX: &str = "make lesson-";
@@ -45,48 +47,97 @@ pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
 ///
 /// `generate` is called for each block with two arguments: the info string (the text after the opening fence) and the
 /// content. It returns the new content without a final line break, or `None` to leave the block unchanged.
+///
+/// Fails if a block is not closed, or if a generated block is indented, as in a list or a quote.
 pub(super) fn rewrite(
     readme: &str,
     mut generate: impl FnMut(&str, &str) -> Result<Option<String>, String>,
 ) -> Result<String, String> {
     let mut rewritten = String::with_capacity(readme.len());
-    let mut lines = readme.split_inclusive('\n');
-    while let Some(line) = lines.next() {
-        rewritten.push_str(line);
-        let Some(info) = line.strip_prefix("```") else {
+    let mut copied_until = 0;
+    let mut events = Parser::new(readme).into_offset_iter();
+    while let Some((event, block)) = events.next() {
+        let Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(info))) = event else {
             continue;
         };
+        let content_start = next_line_start(readme, block.start);
+        let mut content_end = content_start;
         let mut content = String::new();
-        let fence = loop {
-            match lines.next() {
-                Some(fence) if fence.trim_end() == "```" => break fence,
-                Some(line) => content.push_str(line),
-                None => return Err(format!("the block ```{} is not closed", info.trim())),
-            }
-        };
-        match generate(info.trim(), &content)? {
-            Some(generated) => rewritten.push_str(&format!("{generated}\n")),
-            None => rewritten.push_str(&content),
+        while let Some((Event::Text(text), span)) = events.next() {
+            content.push_str(&text);
+            content_end = span.end;
         }
-        rewritten.push_str(fence);
+        // Markdown lets a block run to the end of the page, all of which would then be replaced.
+        if content_end >= block.end {
+            return Err(format!("the block ```{info} is not closed"));
+        }
+
+        let Some(generated) = generate(&info, &content)? else {
+            continue;
+        };
+        let starts_line = block.start == 0 || readme[..block.start].ends_with('\n');
+        if !starts_line {
+            return Err(format!(
+                "the block ```{info} is generated, so it must not be indented"
+            ));
+        }
+        rewritten.push_str(&readme[copied_until..content_start]);
+        rewritten.push_str(&generated);
+        rewritten.push('\n');
+        copied_until = content_end;
     }
+    rewritten.push_str(&readme[copied_until..]);
     Ok(rewritten)
+}
+
+/// Returns where the line after byte `position` starts, or the length of `text` if there is none.
+fn next_line_start(text: &str, position: usize) -> usize {
+    text[position..]
+        .find('\n')
+        .map_or(text.len(), |offset| position + offset + 1)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn with_new_rust(readme: &str) -> Result<String, String> {
+        rewrite(readme, |info, _| {
+            Ok((info == "rust").then(|| "new".to_owned()))
+        })
+    }
+
     #[test]
     fn only_generated_blocks_change() {
-        let readme = "Text\n```sh\nls\n```\n\n```rust a.rs f\nold\n```\n";
-        let generate = |info: &str, _: &str| Ok((info == "rust a.rs f").then(|| "new".to_owned()));
+        for readme in [
+            "Text\n```sh\nls\n```\n\n```rust\nold\n```\nText\n",
+            "~~~rust\nold\n~~~",
+            "````md\n```rust\nquoted\n```\n````\n",
+            "- Item\n  ```sh\n  ls\n  ```\n",
+        ] {
+            assert_eq!(with_new_rust(readme).unwrap(), readme.replace("old", "new"));
+        }
+    }
+
+    #[test]
+    fn empty_block_is_filled() {
         assert_eq!(
-            rewrite(readme, generate).unwrap(),
-            readme.replace("old", "new")
+            with_new_rust("```rust\n```\n").unwrap(),
+            "```rust\nnew\n```\n"
         );
-        let unclosed_error = rewrite("```sh\nls\n", generate).unwrap_err();
-        assert!(unclosed_error.contains("is not closed"), "{unclosed_error}");
+    }
+
+    #[test]
+    fn unclosed_or_indented_block_is_refused() {
+        for (readme, reason) in [
+            ("```sh\nls\n", "is not closed"),
+            ("```rust\nold\n\nText", "is not closed"),
+            ("```rust", "is not closed"),
+            ("- Item\n  ```rust\n  old\n  ```\n", "must not be indented"),
+        ] {
+            let error = with_new_rust(readme).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
     }
 
     #[test]

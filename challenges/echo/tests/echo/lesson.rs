@@ -2,16 +2,20 @@
 
 use std::process::Command;
 
+use test_support::markdown::code_blocks;
+
 const LESSON: &str = include_str!("../../README.md");
 
 /// Returns the lesson's `printf` command and the expected outputs. The command is the first stage of the lesson's shell
 /// pipeline. The outputs are the JSON blocks that follow the command.
-fn printf_command_and_outputs() -> (&'static str, Vec<&'static str>) {
+fn printf_command_and_outputs() -> (&'static str, Vec<String>) {
     let start = LESSON.find("printf ").expect("the lesson has a pipeline");
-    let (printf_command, rest) = LESSON[start..].split_once(" | ").unwrap();
-    let blocks = rest.split("```json\n").skip(1);
-    let outputs = blocks.map(|block| block.split_once("```").unwrap().0);
-    (printf_command, outputs.collect())
+    let (printf_command, _) = LESSON[start..].split_once(" | ").unwrap();
+    let outputs = code_blocks(LESSON)
+        .filter(|block| block.info == "json" && block.span.start > start)
+        .map(|block| block.content)
+        .collect();
+    (printf_command, outputs)
 }
 
 /// Pipes the output of `printf_command` into this crate's `echo` binary, and returns what the binary prints.
@@ -36,6 +40,6 @@ fn output_for_unknown_request_matches_lesson() {
     );
     for arguments in ["", "--strategy simple", "--strategy runtime"] {
         let output = run_pipeline(printf_command, arguments);
-        assert!(output.ends_with(outputs[1]), "{output}");
+        assert!(output.ends_with(&outputs[1]), "{output}");
     }
 }
