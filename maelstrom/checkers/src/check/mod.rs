@@ -135,8 +135,10 @@ pub trait Analysis: Any + Debug {
     /// and the search for a root cause starts from them. By default, there is one contradiction per
     /// finding.
     fn contradictions(&self) -> Vec<Contradiction> {
-        let findings = self.findings().into_iter();
-        findings.map(Contradiction::from).collect()
+        self.findings()
+            .into_iter()
+            .map(Contradiction::from)
+            .collect()
     }
 
     /// Explains in a few lines why the verdict is not `valid`: what was expected, what was

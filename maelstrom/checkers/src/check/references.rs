@@ -162,8 +162,7 @@ mod tests {
     use crate::notation::history;
 
     fn operation_indices(text: &str) -> Vec<&str> {
-        let parts = parts(text).into_iter();
-        let operations = parts.filter_map(|part| match part {
+        let operations = parts(text).into_iter().filter_map(|part| match part {
             Part::Operation(index) => Some(index),
             _ => None,
         });

@@ -289,19 +289,24 @@ impl Analysis for LinKvAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let contradictions = self.contradictions().into_iter();
-        contradictions.map(Finding::from).collect()
+        self.contradictions()
+            .into_iter()
+            .map(Finding::from)
+            .collect()
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let keys = self.keys.values();
-        let invalid = keys.filter(|key| key.verdict == Verdict::Invalid);
-        invalid.filter_map(|key| key.failure.clone()).collect()
+        self.keys
+            .values()
+            .filter(|key| key.verdict == Verdict::Invalid)
+            .filter_map(|key| key.failure.clone())
+            .collect()
     }
 
     fn explanation(&self) -> Option<String> {
-        let keys = self.keys.values();
-        let texts: Vec<&str> = keys
+        let texts: Vec<&str> = self
+            .keys
+            .values()
             .filter_map(|key| Some(&*key.failure.as_ref()?.text))
             .chain(self.missing_key_error.as_deref())
             .collect();

@@ -138,11 +138,10 @@ fn polled_messages(
     parsed: &ParsedHistory,
     reader: OpId,
 ) -> impl Iterator<Item = (OpId, (Key, Message))> {
-    let polls = parsed.ops[reader].polls.iter();
-    let messages = polls.flat_map(|(key, records)| {
-        let records = records.iter();
-        records.map(move |record| (*key, record.message))
-    });
+    let messages = parsed.ops[reader]
+        .polls
+        .iter()
+        .flat_map(|(key, records)| records.iter().map(move |record| (*key, record.message)));
     let with_senders = messages.map(|(key, message)| (parsed.writer(key, message), (key, message)));
     with_senders.filter(move |(writer, _)| *writer != reader)
 }

@@ -161,8 +161,10 @@ impl LogOp<'_> {
 
     /// Returns whether this is an assignment that rewinds the process to the beginning of each log.
     pub(super) fn seeks_to_beginning(&self) -> bool {
-        let mut fields = self.invocation.extra.iter();
-        fields.any(|(name, value)| *name == "seek-to-beginning?" && *value == Value::Bool(true))
+        self.invocation
+            .extra
+            .iter()
+            .any(|(name, value)| *name == "seek-to-beginning?" && *value == Value::Bool(true))
     }
 
     /// Returns whether the operation definitely took effect before `other` began.

@@ -403,8 +403,11 @@ impl Report<'_, '_> {
             let examples = messages.iter().take(SHORT_EXAMPLES_MAX);
             Value::list(examples.map(|&message| self.message_edn(key, message)))
         });
-        let mut all_ops = self.parsed.ops.iter();
-        let last_transaction = all_ops.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
+        let last_transaction = self
+            .parsed
+            .ops
+            .iter()
+            .rfind(|op| op.kind == Kind::Ok && op.is_transaction());
         let time = last_transaction.map(|op| op.completion.time.as_nanos() as i128);
         let edn = Value::map([
             ("time", time.into()),

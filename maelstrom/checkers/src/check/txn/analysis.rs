@@ -258,8 +258,11 @@ impl TxnAnalysis {
     /// cycle that [`findings`](Analysis::findings) describes. The result is empty if the anomaly
     /// was not found or is not a cycle.
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
-        let mut entries = self.detected.0.iter();
-        let entry = entries.find(|(candidate, _)| candidate.name() == anomaly);
+        let entry = self
+            .detected
+            .0
+            .iter()
+            .find(|(candidate, _)| candidate.name() == anomaly);
         let example = entry.and_then(|(_, occurrences)| self.smallest_example(occurrences));
         example.map_or(&[], |example| &example.cycle)
     }
@@ -281,8 +284,10 @@ impl TxnAnalysis {
 
     /// Returns the example with the shortest text. Prefers examples that involve no disputed key.
     fn smallest_example<'f>(&self, occurrences: &'f Occurrences) -> Option<&'f Example> {
-        let examples = occurrences.examples.iter();
-        examples.min_by_key(|example| (!self.is_undisputed(example), example.text.len()))
+        occurrences
+            .examples
+            .iter()
+            .min_by_key(|example| (!self.is_undisputed(example), example.text.len()))
     }
 
     /// Returns whether an example's cycle avoids all disputed keys. An example without a cycle is
@@ -310,8 +315,10 @@ impl TxnAnalysis {
 
     /// Returns whether every example of an anomaly is a cycle through a disputed key.
     fn has_only_disputed_examples(&self, anomaly: &Anomaly) -> bool {
-        let mut examples = self.detected.0[anomaly].examples.iter();
-        !examples.any(|example| self.is_undisputed(example))
+        !self.detected.0[anomaly]
+            .examples
+            .iter()
+            .any(|example| self.is_undisputed(example))
     }
 
     /// Returns the anomalies that affect the verdict. The result is empty if the checker itself
@@ -424,8 +431,8 @@ impl Analysis for TxnAnalysis {
     }
 
     fn findings(&self) -> Vec<check::Finding> {
-        let conclusive_anomalies = self.conclusive_anomalies().into_iter();
-        conclusive_anomalies
+        self.conclusive_anomalies()
+            .into_iter()
             .map(|anomaly| self.describe(anomaly))
             .collect()
     }

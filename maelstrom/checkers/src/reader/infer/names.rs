@@ -144,8 +144,9 @@ pub(in crate::reader) fn classify_field_name(name: &str) -> (Field, Rank) {
 /// `lock_id` is classified like `lock`, and `queueName` like `queue`.
 fn classify_suffixed_name(words: &[String]) -> Option<Field> {
     let name = words.concat();
-    let mut suffixes = ["id", "name", "key"].into_iter();
-    let stem = suffixes.find_map(|suffix| name.strip_suffix(suffix))?;
+    let stem = ["id", "name", "key"]
+        .into_iter()
+        .find_map(|suffix| name.strip_suffix(suffix))?;
     match look_up(&COMMON_NAMES, stem)? {
         field @ (Field::Key | Field::Label | Field::Process | Field::Ignored) => Some(field),
         _ => None,

@@ -100,8 +100,10 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::
         .any(|next| {
             let mut remaining = remaining.to_vec();
             let call = remaining.remove(next);
-            let mut next_states = model.step(state, &call.op).into_iter();
-            next_states.any(|state| is_linearizable(model, &state, &remaining))
+            model
+                .step(state, &call.op)
+                .into_iter()
+                .any(|state| is_linearizable(model, &state, &remaining))
         })
 }
 

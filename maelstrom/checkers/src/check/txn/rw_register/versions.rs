@@ -132,14 +132,16 @@ impl<'h> Versions<'h> {
 
     /// Returns the writes of a version.
     pub fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
-        let writers = accesses_to(&self.0[key as usize].writers, version).iter();
-        writers.map(|&(_, writer)| writer)
+        accesses_to(&self.0[key as usize].writers, version)
+            .iter()
+            .map(|&(_, writer)| writer)
     }
 
     /// Returns the reads of a version.
     pub fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
-        let readers = accesses_to(&self.0[key as usize].readers, version).iter();
-        readers.map(|&(_, reader)| reader)
+        accesses_to(&self.0[key as usize].readers, version)
+            .iter()
+            .map(|&(_, reader)| reader)
     }
 
     /// Returns the direct predecessors of a version. The initial version, which precedes all

@@ -23,8 +23,8 @@ use Relation::{Realtime, Rw, Wr, Ww};
 
 /// Returns the shape, order and length of each cycle that the search finds.
 fn find_classes(node_count: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
-    let cycles = cycles(&graph(node_count, links), &RealTime::default()).into_iter();
-    cycles
+    cycles(&graph(node_count, links), &RealTime::default())
+        .into_iter()
         .map(|cycle| (cycle.class.shape, cycle.class.order, cycle.nodes.len()))
         .collect()
 }
@@ -144,8 +144,9 @@ fn all_classes(graph: &Graph) -> Vec<Class> {
     while let Some(path) = paths.pop() {
         for &OutgoingLink { target: next, .. } in &component.links[path[path.len() - 1]] {
             if next == path[0] {
-                let orders = [Order::Data, Order::Process, Order::Realtime].into_iter();
-                let cycles = orders.filter_map(|order| component.classify(&path, order));
+                let cycles = [Order::Data, Order::Process, Order::Realtime]
+                    .into_iter()
+                    .filter_map(|order| component.classify(&path, order));
                 classes.extend(cycles.map(|cycle| cycle.class));
             } else if next > path[0] && !path.contains(&next) {
                 paths.push([&path[..], &[next]].concat());

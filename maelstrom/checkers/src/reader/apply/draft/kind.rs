@@ -44,8 +44,7 @@ impl DraftEntry {
     /// Returns the type that the remaining type fields specify. An entry can have several type
     /// fields, for example one named `event` and one named `state`.
     fn kind_from_other_type_fields(&self, transcript: &mut Transcript) -> Option<Kind> {
-        let fields = self.fields.iter();
-        let type_fields = fields.filter(|(resolved_field, cell)| {
+        let type_fields = self.fields.iter().filter(|(resolved_field, cell)| {
             resolved_field.field == Field::Kind && !cell.is_absent()
         });
         type_fields
