@@ -160,8 +160,9 @@ impl Model for OrderedDrainModel {
             }
             *removal_count += 1;
         }
-        let states = self.0.step(contents, op).into_iter();
-        states
+        self.0
+            .step(contents, op)
+            .into_iter()
             .map(|contents| (contents, drain_progress.clone()))
             .collect()
     }

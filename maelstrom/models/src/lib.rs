@@ -268,8 +268,10 @@ impl NamedModel {
     /// quoted for a shell. They describe the conventions of the transcript's file (its *dialect*).
     /// They also include every setting that had to be inferred because `options` lacks it.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
-        let cli_options = self.cli_options(transcript, options).into_iter();
-        cli_options.map(|cli_option| cli_option.option).collect()
+        self.cli_options(transcript, options)
+            .into_iter()
+            .map(|cli_option| cli_option.option)
+            .collect()
     }
 
     /// Returns an error message if any option has to be inferred, which `--strict` forbids.

@@ -340,8 +340,9 @@ impl<'a, M: Sequential> Search<'a, M> {
             "the history is not {property} explains every response. The longest one ends before these operations:{}",
             format_operation_list(lines)
         );
-        let blocked_moves = deepest_dead_end.blocked_moves.iter();
-        let operations = blocked_moves
+        let operations = deepest_dead_end
+            .blocked_moves
+            .iter()
             .map(|blocked_move| self.steps[blocked_move.step].attempt.invocation_index);
         CheckResult::invalid("no-valid-order", text, operations.collect())
     }

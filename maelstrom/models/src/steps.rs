@@ -136,12 +136,16 @@ pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliO
                 },
             );
         }
-        let steps = operation.value.as_seq().unwrap_or_default().iter();
-        let listed_steps = steps.filter_map(|step| {
-            step.as_seq()
-                .and_then(<[Value]>::first)
-                .or(step.field_values("f op type action").next())
-        });
+        let listed_steps = operation
+            .value
+            .as_seq()
+            .unwrap_or_default()
+            .iter()
+            .filter_map(|step| {
+                step.as_seq()
+                    .and_then(<[Value]>::first)
+                    .or(step.field_values("f op type action").next())
+            });
         names.extend(
             listed_steps
                 .filter_map(Value::as_name)

@@ -51,8 +51,9 @@ pub(super) struct WeakerModelCheck<'a> {
 impl WeakerModelCheck<'_> {
     /// Checks every requested consistency model, and returns the worst result.
     pub fn check(self) -> Box<dyn Analysis> {
-        let names = self.options.consistency.iter();
-        names
+        self.options
+            .consistency
+            .iter()
             .filter_map(|name| self.check_consistency_model(name))
             .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
             .or_else(|| self.linearizability_result.into_inner())

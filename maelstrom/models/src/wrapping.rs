@@ -142,9 +142,9 @@ fn detect_wrapping(
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
     let pairs = || paired_operations.pairs(transcript);
-    let found_unneeded_argument = pairs().any(|pair| has_unneeded_argument(&pair));
+    let any_argument_is_unneeded = || pairs().any(|pair| has_unneeded_argument(&pair));
     if pairs().all(|pair| has_argument_list(&pair, cells)) {
-        return found_unneeded_argument.then_some((Wrapping::List, false));
+        return any_argument_is_unneeded().then_some((Wrapping::List, false));
     }
     // Skip the operations for which the history holds only a result. A result need not be wrapped.
     let arguments = || {
@@ -172,7 +172,7 @@ fn detect_wrapping(
     let has_single_entry = |map: &Value| map.as_map().is_some_and(|entries| entries.len() == 1);
     let (wrapping, has_keys) = if has_key_field {
         (Wrapping::Fields, true)
-    } else if has_value_field && found_unneeded_argument {
+    } else if has_value_field && any_argument_is_unneeded() {
         (Wrapping::Fields, false)
     } else if !has_value_field && maps().all(has_single_entry) {
         (Wrapping::SingleEntryMap, true)
@@ -181,9 +181,9 @@ fn detect_wrapping(
     };
     let first = maps().next()?;
     if has_keys && options.keys == Some(Keys::None) {
-        return (found_unneeded_argument && has_value_field).then_some((wrapping, false));
+        return (any_argument_is_unneeded() && has_value_field).then_some((wrapping, false));
     }
-    if !found_unneeded_argument {
+    if !any_argument_is_unneeded() {
         notes.push(format!(
             "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));

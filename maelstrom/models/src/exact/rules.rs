@@ -395,8 +395,9 @@ impl Prefix {
         visit: &mut impl FnMut(Node, Option<(Node, Node)>),
     ) {
         let is_in_window = |node: &Node| self.positions[*node] >= window.start;
-        let updates = observations.updates(node).iter();
-        let updated_keys = updates
+        let updated_keys = observations
+            .updates(node)
+            .iter()
             .filter_map(|update| (update.first_mop_index < window.mop_limit).then_some(update.key));
         match dependency {
             Dependency::Read => {

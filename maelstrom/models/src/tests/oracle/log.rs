@@ -113,7 +113,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     let key_count = rng.random_range(1..=2);
     let max_delay = rng.random_range(1..12);
     spans.sort_by_cached_key(|span| span.start + rng.random_range(0..max_delay));
-    let (mut stored_records, mut positions) = (Vec::<Record>::new(), [[0; 2]; 4]);
+    let mut stored_records: Vec<Record> = Vec::new();
+    let mut positions = [[0; 2]; 4];
     let mut operations = Vec::new();
     for (message, span) in spans.into_iter().enumerate() {
         let position = &mut positions[span.process];

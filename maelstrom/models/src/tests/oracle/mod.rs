@@ -48,7 +48,8 @@ impl Span {
 /// perform the operations.
 fn random_spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     let count = rng.random_range(2..=max_count);
-    let (mut spans, mut open_operations) = (Vec::<Span>::new(), [None::<usize>; 3]);
+    let mut spans: Vec<Span> = Vec::new();
+    let mut open_operations: [Option<usize>; 3] = [None; 3];
     for time in 0.. {
         let process = rng.random_range(0..3);
         if let Some(operation) = open_operations[process].take() {

@@ -5,6 +5,8 @@
 //! A history has at most two objects, whose keys are 0 and 1. Both objects have the same type, such
 //! as `"queue"`.
 
+use std::collections::BTreeSet;
+
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -49,36 +51,63 @@ pub(super) struct Step {
     pub result: Option<Vec<i64>>,
 }
 
-/// Returns every `(next state, result)` pair that `step` can produce from `state`. For every type
-/// of object, a state is represented as a list of numbers.
-fn apply(object_type: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
+/// One possible effect of a step. For every type of object, a state is a list of numbers.
+#[derive(Clone, Default)]
+struct Transition {
+    next_state: Vec<i64>,
+    result: Vec<i64>,
+}
+
+/// Returns every transition that `step` can make from `state`. There is none if the step cannot
+/// succeed in that state.
+fn apply(object_type: &str, state: &[i64], step: &Step) -> Vec<Transition> {
     let [value, to] = step.argument;
-    let transition_to = |state: Vec<i64>| vec![(state, Vec::new())];
-    let remove_at = |index: usize| {
-        (
-            [&state[..index], &state[index + 1..]].concat(),
-            vec![state[index]],
-        )
+    let change_to = |next_state| {
+        vec![Transition {
+            next_state,
+            result: Vec::new(),
+        }]
     };
-    match (object_type, step.f) {
-        (_, "read" | "get") => vec![(state.to_vec(), state.to_vec())],
-        (_, "write" | "put") => transition_to(vec![value]),
-        (_, "cas") if state == [value] => transition_to(vec![to]),
-        (_, "acquire") if state.is_empty() => transition_to(vec![1]),
-        (_, "release") if !state.is_empty() => transition_to(Vec::new()),
-        (_, "cas" | "acquire" | "release") => Vec::new(),
-        ("counter", "add") => vec![(vec![state[0] + value], vec![state[0] + value])],
-        ("counter", _) => vec![(vec![state[0] - value], vec![state[0] - value])],
-        ("set", _) => transition_to(
-            (1..10)
-                .filter(|element| *element == value || state.contains(element))
-                .collect(),
-        ),
-        (_, "enqueue" | "push" | "append") => transition_to([state, &[value]].concat()),
-        _ if state.is_empty() => transition_to(Vec::new()),
-        ("queue", _) => vec![remove_at(0)],
-        ("stack", _) => vec![remove_at(state.len() - 1)],
-        _ => (0..state.len()).map(remove_at).collect(),
+    let change_to_and_return = |next_state: Vec<i64>| {
+        vec![Transition {
+            result: next_state.clone(),
+            next_state,
+        }]
+    };
+    match step.f {
+        "read" | "get" => change_to_and_return(state.to_vec()),
+        "write" | "put" => change_to(vec![value]),
+        "cas" if state == [value] => change_to(vec![to]),
+        "acquire" if state.is_empty() => change_to(vec![1]),
+        "release" if !state.is_empty() => change_to(Vec::new()),
+        "cas" | "acquire" | "release" => Vec::new(),
+        "add" if object_type == "set" => {
+            let elements: BTreeSet<i64> = state.iter().copied().chain([value]).collect();
+            change_to(elements.into_iter().collect())
+        }
+        "add" => change_to_and_return(vec![state[0] + value]),
+        "subtract" => change_to_and_return(vec![state[0] - value]),
+        "enqueue" | "push" | "append" => change_to([state, &[value]].concat()),
+        "dequeue" | "drain" | "pop" => removals(object_type, state),
+        other => unreachable!("no object supports {other}"),
+    }
+}
+
+/// Returns the ways to remove one element from a queue or a stack. An empty one returns `nil`.
+fn removals(object_type: &str, elements: &[i64]) -> Vec<Transition> {
+    if elements.is_empty() {
+        return vec![Transition::default()];
+    }
+    let remove_at = |index| {
+        let mut next_state = elements.to_vec();
+        let result = vec![next_state.remove(index)];
+        Transition { next_state, result }
+    };
+    match object_type {
+        "queue" => vec![remove_at(0)],
+        "stack" => vec![remove_at(elements.len() - 1)],
+        "unordered-queue" => (0..elements.len()).map(remove_at).collect(),
+        other => unreachable!("nothing can be removed from a {other}"),
     }
 }
 
@@ -88,16 +117,16 @@ fn can_run(object_type: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
     let Some((step, rest)) = steps.split_first() else {
         return true;
     };
-    apply(object_type, &states[step.key], step)
-        .into_iter()
-        .any(|(state, result)| {
+    apply(object_type, &states[step.key], step).into_iter().any(
+        |Transition { next_state, result }| {
             let mut states = states.clone();
-            states[step.key] = state;
+            states[step.key] = next_state;
             step.result
                 .as_ref()
                 .is_none_or(|expected| *expected == result)
                 && can_run(object_type, &states, rest)
-        })
+        },
+    )
 }
 
 /// The oracle for one type of object and one set of checker options.
@@ -126,29 +155,7 @@ impl ObjectOracle<'_> {
     /// Generates random operations, with the results that a faulty server would return. The server
     /// may apply the operations out of real-time order, and it loses some updates.
     fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
-        let spans = random_spans(
-            rng,
-            if self.object_type.ends_with("queue") {
-                4
-            } else {
-                5
-            },
-        );
-        let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
-        let mut operations: Vec<Step> = (1..)
-            .zip(spans)
-            .map(|(number, span)| Step {
-                span,
-                f: functions(self.object_type).unwrap().choose(rng).unwrap(),
-                key: usize::from(has_keys && rng.random_bool(0.5)),
-                argument: [if has_unique_values {
-                    number
-                } else {
-                    rng.random_range(1..3)
-                }; 2],
-                result: None,
-            })
-            .collect();
+        let mut operations = self.random_requests(has_unique_values, rng);
         let mut order = Vec::from_iter(0..operations.len());
         order.sort_by_cached_key(|index| operations[*index].span.start + rng.random_range(0..20));
         let mut states = [self.initial_state.clone(), self.initial_state.clone()];
@@ -161,29 +168,63 @@ impl ObjectOracle<'_> {
                     _ => 1,
                 };
             }
-            let outcomes = apply(self.object_type, state, step);
-            let (next, result) = match (step.f, outcomes.choose(rng).cloned()) {
-                ("drain", _) => (Vec::new(), state.clone()),
-                ("cas", outcome) => {
-                    let next = outcome.map_or(state.clone(), |(next, _)| next);
-                    let returns_new_value = self.options.cas_returns == Some(CasReturns::Left);
-                    (
-                        next.clone(),
-                        if returns_new_value {
-                            next
-                        } else {
-                            state.clone()
-                        },
-                    )
-                }
-                (_, outcome) => outcome.unwrap_or_default(),
-            };
+            let Transition { next_state, result } = self.execute(step, state, rng);
             step.result = (step.span.outcome == Kind::Ok).then_some(result);
-            if rng.random_bool(0.85) {
-                *state = next;
+            let keeps_update = rng.random_bool(0.85);
+            if keeps_update {
+                *state = next_state;
             }
         }
         operations
+    }
+
+    /// Generates operations that have no results yet.
+    fn random_requests(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
+        // A drain becomes several steps, which multiplies the orders to try.
+        let can_drain = self.object_type.ends_with("queue");
+        let max_operations = if can_drain { 4 } else { 5 };
+        let spans = random_spans(rng, max_operations);
+        let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
+        let mut requests = Vec::new();
+        for (number, span) in (1..).zip(spans) {
+            let f = functions(self.object_type).unwrap().choose(rng).unwrap();
+            let key = usize::from(has_keys && rng.random_bool(0.5));
+            let value = if has_unique_values {
+                number
+            } else {
+                rng.random_range(1..3)
+            };
+            requests.push(Step {
+                span,
+                f,
+                key,
+                argument: [value, value],
+                result: None,
+            });
+        }
+        requests
+    }
+
+    /// Executes a whole operation as the server does, which responds even if it cannot succeed.
+    fn execute(&self, operation: &Step, state: &[i64], rng: &mut ChaCha8Rng) -> Transition {
+        let legal = apply(self.object_type, state, operation)
+            .choose(rng)
+            .cloned();
+        match operation.f {
+            "drain" => Transition {
+                next_state: Vec::new(),
+                result: state.to_vec(),
+            },
+            "cas" => {
+                let next_state = legal.map_or(state.to_vec(), |transition| transition.next_state);
+                let result = match self.options.cas_returns {
+                    Some(CasReturns::Left) => next_state.clone(),
+                    _ => state.to_vec(),
+                };
+                Transition { next_state, result }
+            }
+            _ => legal.unwrap_or_default(),
+        }
     }
 
     /// Formats the `:value` of an operation's invocation or completion, without the key.
@@ -206,6 +247,7 @@ impl ObjectOracle<'_> {
             ("cas", Some(register_value)) if self.cas_returns_values() => register_value
                 .first()
                 .map_or("nil".to_owned(), i64::to_string),
+            // The response is an arbitrary number, which the checker must not take for a value.
             ("cas", Some(_)) if self.options.cas_returns.is_some() => step.span.start.to_string(),
             ("cas", _) => format!("[{value} {to}]"),
             ("add" | "subtract", Some([sum])) if returns_sums => sum.to_string(),
@@ -251,6 +293,7 @@ impl ObjectOracle<'_> {
             ("cas", Some(resulting_value), Some(CasReturns::Left)) if resulting_value != [to] => {
                 step.f = "read"
             }
+            // The register may have held `to` already, so the comparison may still have failed.
             ("cas", Some(_), Some(CasReturns::Left)) => {
                 step.span.outcome = Kind::Info;
                 step.result = None;
@@ -398,8 +441,11 @@ pub(super) fn case(object_type: &str, options: &Options<'_>, rng: &mut ChaCha8Rn
         .iter()
         .flat_map(|operation| oracle.split_into_steps(operation))
         .collect();
-    let is_indeterminate =
-        |f| (steps.iter()).any(|step| step.f == f && step.span.outcome == Kind::Info);
+    let is_indeterminate = |f| {
+        steps
+            .iter()
+            .any(|step| step.f == f && step.span.outcome == Kind::Info)
+    };
     let is_eventual = consistency_models.contains(&"eventual");
     // The checker may return an unknown verdict if the history has too few reads of an object.
     let has_too_few_reads = |step: &Step| match object_type {
