@@ -558,8 +558,7 @@ impl Results {
         if !failures.is_empty() || self.verdict() != Verdict::Invalid {
             return failures;
         }
-        let sections = self.sections().into_iter();
-        let invalid_sections = sections.filter(|(_, analysis)| {
+        let invalid_sections = self.sections().into_iter().filter(|(_, analysis)| {
             analysis.verdict() == Verdict::Invalid && self.uses_findings_of(*analysis)
         });
         invalid_sections.map(|(key, _)| key.to_owned()).collect()
@@ -572,8 +571,11 @@ impl Results {
         if !self.has_workload_anomaly() || !self.uses_findings_of(analysis) {
             return BTreeSet::new();
         }
-        let findings = analysis.findings().into_iter();
-        let mut names: BTreeSet<String> = findings.map(|finding| finding.anomaly).collect();
+        let mut names: BTreeSet<String> = analysis
+            .findings()
+            .into_iter()
+            .map(|finding| finding.anomaly)
+            .collect();
         names.extend(anomalies(&analysis.to_edn()));
         if names.is_empty() {
             ["invalid".to_owned()].into()
@@ -612,8 +614,11 @@ impl Results {
     /// anomaly reference in Eddy's documentation.
     #[doc(hidden)]
     pub fn terms(&self) -> Vec<String> {
-        let findings = self.findings().into_iter();
-        let mut terms: Vec<String> = findings.map(|finding| finding.anomaly).collect();
+        let mut terms: Vec<String> = self
+            .findings()
+            .into_iter()
+            .map(|finding| finding.anomaly)
+            .collect();
         for (key, analysis) in self.sections() {
             let term = match key {
                 "workload" if !self.has_workload_anomaly() => "no-stable-value",

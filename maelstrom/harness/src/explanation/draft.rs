@@ -114,8 +114,11 @@ impl<'a> Draft<'a> {
     /// Ends all of a node's *spans* at the given time. A span is a bar that shows how long the node was in some state.
     pub fn close_spans(&mut self, node: &str, at: Duration) {
         let lane = self.ensure_lane(node);
-        let marks = self.timeline.marks.iter_mut();
-        let spans = marks.filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
+        let spans = self
+            .timeline
+            .marks
+            .iter_mut()
+            .filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
         for span in spans {
             span.to = Some(at);
         }

@@ -233,7 +233,9 @@ impl<'a> Loss<'a> {
 
     /// Returns the integers that a payload holds for the client's key.
     fn numbers(&self, payload: &Payload) -> impl Iterator<Item = i64> {
-        let parts = self.records.parts(payload, self.key).into_iter();
-        parts.flat_map(|part| Vec::from_iter(scalars(&part).filter_map(|scalar| scalar.as_i64())))
+        self.records
+            .parts(payload, self.key)
+            .into_iter()
+            .flat_map(|part| Vec::from_iter(scalars(&part).filter_map(|scalar| scalar.as_i64())))
     }
 }

@@ -136,8 +136,10 @@ mod tests {
             panic!("expected the picture to be a timeline");
         };
         let labels = timeline.marks.iter().flat_map(|mark| {
-            let texts = mark.beside.iter();
-            let states = texts.filter_map(|text| text.strip_prefix("state: "));
+            let states = mark
+                .beside
+                .iter()
+                .filter_map(|text| text.strip_prefix("state: "));
             states.map(|state| format!("{}: {state}", timeline.lanes[mark.lanes[0]]))
         });
         labels.collect()

@@ -114,8 +114,12 @@ impl RunSummary<'_> {
             let named_latency = |(name, quantile)| Some((name, latencies.quantile_ms(quantile)?));
             QUANTILES.into_iter().filter_map(named_latency).collect()
         };
-        let functions = results.stats().by_f.keys();
-        let by_f: BTreeMap<&String, _> = functions.map(|f| (f, quantiles_of(Some(f)))).collect();
+        let by_f: BTreeMap<&String, _> = results
+            .stats()
+            .by_f
+            .keys()
+            .map(|f| (f, quantiles_of(Some(f))))
+            .collect();
         json!({ "unit": "ms", "all": quantiles_of(None), "by-f": by_f })
     }
 }

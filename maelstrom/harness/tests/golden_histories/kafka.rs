@@ -99,8 +99,9 @@ fn every_verdict_other_than_valid_has_an_explanation() {
 
 #[test]
 fn poll_skip_explanation_cites_both_polls() {
-    let mut runs = kafka_recordings().into_iter();
-    let run = runs.find(|run| run.name == "kafka-service-two");
+    let run = kafka_recordings()
+        .into_iter()
+        .find(|run| run.name == "kafka-service-two");
     assert_eq!(
         analyze(&run.unwrap()).explanation().unwrap(),
         "poll-skip (1): process 1 polled key \"7\" at offset 5 (message 6) in operation 306, then at \

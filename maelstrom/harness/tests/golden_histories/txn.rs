@@ -22,12 +22,13 @@ fn checked_runs(workload: &str) -> Vec<CheckedRun> {
         // For `txn-rw-register`, Maelstrom treats a history without any dependencies as invalid.
         _ => rw_register::check(history, models).with_dependencies_demanded(),
     };
-    let runs = recordings_of(workload).into_iter();
-    runs.map(|run| CheckedRun {
-        analysis: check(&run.history, &run.models),
-        run,
-    })
-    .collect()
+    recordings_of(workload)
+        .into_iter()
+        .map(|run| CheckedRun {
+            analysis: check(&run.history, &run.models),
+            run,
+        })
+        .collect()
 }
 
 fn verdict(map: &Value) -> Verdict {

@@ -110,7 +110,10 @@ impl Quirks {
 
     /// Delays, garbles or repeats the reply to a client's request.
     async fn reply(&self, request: &Value, mut reply: Value, cx: &Context) -> Value {
-        let msg_id = *(self.msg_ids.borrow_mut().entry(cx.sender().to_owned()))
+        let msg_id = *self
+            .msg_ids
+            .borrow_mut()
+            .entry(cx.sender().to_owned())
             .and_modify(|id| *id += 1)
             .or_insert(1);
         if request["type"] == "read" {

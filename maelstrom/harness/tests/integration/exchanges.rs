@@ -229,8 +229,9 @@ fn audit_rejects_an_exchange_that_misses_its_subject() {
     );
 
     let objections = objections_after(&run, |events, record| {
-        let mut messages = record.messages.values();
-        let first = messages
+        let first = record
+            .messages
+            .values()
             .find(|message| message.goes("n1", "n0") && message.is("copy"))
             .unwrap();
         let time_ms = first.received.unwrap() as f64 / 1e3;

@@ -43,8 +43,8 @@ fn source_files(path: &Path) -> Vec<PathBuf> {
 /// Returns the names that follow `crate::` in `source`, ignoring comments. For example, `crate::{a, b::c}` yields `a`,
 /// `b` and `c`.
 fn imported_names(source: &str) -> Vec<String> {
-    let lines = source.lines();
-    let code: String = lines
+    let code: String = source
+        .lines()
         .filter(|line| !line.trim_start().starts_with("//"))
         .collect();
     let is_separator = |c: char| !c.is_alphanumeric() && c != '_';

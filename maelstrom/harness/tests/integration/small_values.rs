@@ -225,7 +225,9 @@ impl Node for Replica {
         let mut reply = match self.flaw {
             Flaw::Hangs if self.writes.borrow().len() >= 4 => std::future::pending().await,
             Flaw::ForwardsOnOneNode if cx.id() == "n1" => call(cx, "n2", &request).await?,
-            Flaw::GivesUpEarly if cx.id() != "n0" => (cx.call_within(ms(20), "n0", &request).await)
+            Flaw::GivesUpEarly if cx.id() != "n0" => cx
+                .call_within(ms(20), "n0", &request)
+                .await
                 .unwrap_or(json!({ "type": "error", "code": 11 })),
             _ => self.serve(cx, request).await?,
         };

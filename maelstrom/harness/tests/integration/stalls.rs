@@ -246,8 +246,8 @@ fn failed_assertion_shows_the_call_that_never_returns() {
     let run = simulate(Flaw::WaitsForever);
     let panic = catch_unwind(AssertUnwindSafe(|| run.assert_passed())).unwrap_err();
     let message = panic.downcast::<String>().unwrap();
-    let mut lines = include_str!("stalls.rs").lines();
-    let line = lines
+    let line = include_str!("stalls.rs")
+        .lines()
         .position(|line| line.contains(".call_within"))
         .unwrap()
         + 1;

@@ -88,10 +88,9 @@ fn mutant_is_accepted_only_if_clients_saw_no_anomaly_on_demand() {
                 .split(',')
                 .any(|name| name.trim() == workload)
     };
-    let mutants = ALL_SUITES.iter().flat_map(|suite| {
-        let mutants = suite.mutants.iter();
-        mutants.map(move |mutant| (*suite, mutant))
-    });
+    let mutants = ALL_SUITES
+        .iter()
+        .flat_map(|suite| suite.mutants.iter().map(move |mutant| (*suite, mutant)));
     let mutants = Mutex::new(mutants.filter(|(suite, _)| is_selected(suite.workload.name())));
     let false_negatives = Mutex::new(Vec::new());
     let worker = || {

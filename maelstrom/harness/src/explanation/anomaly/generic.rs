@@ -41,47 +41,42 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         "term-went-back" => describe_term_regression(records, &operations),
         _ => None,
     };
-    if let Some(Conflict {
-        operations,
-        claim,
-        detail,
-        symptom,
-    }) = conflict
-    {
-        let events = operations.map(|operation| draft.add_operation(operation, Tone::Wrong));
-        draft.set_contradiction(events[0], events[1]);
-        return Some(Anomaly {
-            detail,
-            symptoms: Vec::from_iter(symptom),
-            ..Anomaly::new(&contradiction.anomaly, claim, draft)
-        });
+    if let Some(conflict) = conflict {
+        return Some(conflict.into_anomaly(&contradiction.anomaly, draft));
     }
-    let mut claim = quote_checker(&contradiction.text);
-    if let Some(&first) = operations.first()
-        && let (_, completion) = records.invocation_and_completion(first)
-        && let Some(Phrase::Answered(answer)) = records.workload.phrase(first, completion)
-    {
-        let request = format!("the {} {}", first.f, first.value);
-        let answer = shortened(&answer, VALUE_CHARS_MAX);
-        claim = match records.known_node(first) {
-            Some(node) => format!("{node} answered {request} with {answer}"),
-            None => format!("the answer to {request} was {answer}"),
-        };
-        operations.truncate(1);
-    }
+
+    let claim = match describe_wrong_answer(records, operations.first()?) {
+        Some(claim) => {
+            // The answer is wrong by itself, so no other operation is needed.
+            operations.truncate(1);
+            claim
+        }
+        None => quote_checker(&contradiction.text),
+    };
     for operation in operations.into_iter().take(OPERATIONS_MAX) {
         draft.add_operation(operation, Tone::Wrong);
     }
     draft.subject.key.clone_from(&contradiction.key);
-    if draft.events.is_empty() {
-        return None;
-    }
     Some(Anomaly {
         symptoms: entries
             .into_iter()
             .filter_map(|entry| failed_write_symptom(records, entry))
             .collect(),
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
+    })
+}
+
+/// Quotes a request and its answer, if the workload phrases the operation as an answer.
+fn describe_wrong_answer(records: &Records<'_>, invocation: &Operation) -> Option<String> {
+    let (_, completion) = records.invocation_and_completion(invocation);
+    let Phrase::Answered(answer) = records.workload.phrase(invocation, completion)? else {
+        return None;
+    };
+    let request = format!("the {} {}", invocation.f, invocation.value);
+    let answer = shortened(&answer, VALUE_CHARS_MAX);
+    Some(match records.known_node(invocation) {
+        Some(node) => format!("{node} answered {request} with {answer}"),
+        None => format!("the answer to {request} was {answer}"),
     })
 }
 
@@ -142,6 +137,21 @@ struct Conflict<'a> {
     claim: String,
     detail: Option<String>,
     symptom: Option<Symptom<'a>>,
+}
+
+impl<'a> Conflict<'a> {
+    /// Adds both operations to `draft` as the two sides of the contradiction.
+    fn into_anomaly(self, name: &str, mut draft: Draft<'a>) -> Anomaly<'a> {
+        let [first, second] = self
+            .operations
+            .map(|operation| draft.add_operation(operation, Tone::Wrong));
+        draft.set_contradiction(first, second);
+        Anomaly {
+            detail: self.detail,
+            symptoms: self.symptom.into_iter().collect(),
+            ..Anomaly::new(name, self.claim, draft)
+        }
+    }
 }
 
 /// Describes an ID that was generated twice.
@@ -232,7 +242,7 @@ fn describe_two_leaders<'a>(
 }
 
 /// Describes two overlapping periods of leadership. A period extends from the first to the last reply in which a node
-/// reported itself as the leader.
+/// reported itself as the leader. Adds both periods to `draft`, with the partition between the two nodes, if any.
 fn describe_split_brain<'a>(
     draft: &mut Draft<'_>,
     replies: &[&'a Operation],
@@ -264,8 +274,10 @@ fn describe_split_brain<'a>(
         );
     }
     let from = a_first.time.max(b_first.time);
-    let mut faults = records.faults.iter();
-    let partition = faults.rfind(|fault| fault.separates(&a, &b) && fault.overlaps(from, from));
+    let partition = records
+        .faults
+        .iter()
+        .rfind(|fault| fault.separates(&a, &b) && fault.overlaps(from, from));
     if let Some(partition) = partition {
         draft.add_fault(partition, Some([&a, &b]));
     }

@@ -107,8 +107,9 @@ impl<'a> Register<'a> {
             })
         });
         let mut other_calls: Vec<Call<'_>> = calls.collect();
-        let mut calls = other_calls.iter();
-        let position = calls.position(|call| call.completion_index() == Some(proof_end))?;
+        let position = other_calls
+            .iter()
+            .position(|call| call.completion_index() == Some(proof_end))?;
         let invalid_call = other_calls.remove(position);
         Some(Register {
             records,
@@ -121,8 +122,9 @@ impl<'a> Register<'a> {
 
     /// Returns the operations that may have written `value` before `invalid_call` completed.
     fn writers(&self, value: &Value) -> impl Iterator<Item = &Call<'a>> {
-        let other_calls = self.other_calls.iter();
-        other_calls.filter(move |call| call.access.written == Some(value) && !call.has_failed)
+        self.other_calls
+            .iter()
+            .filter(move |call| call.access.written == Some(value) && !call.has_failed)
     }
 
     /// Returns the latest failed writes of the value that `invalid_call` observed. One of them may have taken effect.

@@ -51,8 +51,10 @@ fn describe_wrong_read<'a>(
     }
     // For contrast, find the last correct final read on a different node.
     let correct_read = analysis.final_reads.iter().rev().find(|read| {
-        let mut errors = analysis.errors.iter();
-        errors.all(|error| error.index != read.index)
+        analysis
+            .errors
+            .iter()
+            .all(|error| error.index != read.index)
             && records.node(read) != records.node(wrong_read)
     });
     let correct_event = correct_read.map(|read| draft.add_operation(read, Tone::Established));

@@ -78,8 +78,10 @@ pub(super) fn find_cause<'a>(
     }
     // If a node lost the element after it had received it, that loss is the anomaly. The node had nothing left to send.
     let has_lost_it = |(&holder, receipt): (&usize, &Receipt)| {
-        let mut reads = absence.reads.iter();
-        let last_read = reads.find(|read| read.node == records.table.endpoints[holder]);
+        let last_read = absence
+            .reads
+            .iter()
+            .find(|read| read.node == records.table.endpoints[holder]);
         last_read.is_some_and(|last| {
             !last.has_element && last.read.time > to_history_time(receipt.at_us)
         })

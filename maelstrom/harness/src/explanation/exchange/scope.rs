@@ -143,8 +143,10 @@ impl<'a> Scope<'a> {
 
     /// Returns whether the story has the nemesis's entry with this history index.
     pub fn cites_fault(&self, index: usize) -> bool {
-        let mut events = self.activity.story.iter();
-        events.any(|event| event.record == Record::Fault(index))
+        self.activity
+            .story
+            .iter()
+            .any(|event| event.record == Record::Fault(index))
     }
 
     /// Returns the names of the nodes, in display order.

@@ -137,8 +137,9 @@ impl RecoveryCheck<'_, '_> {
 
     /// Sends a query to the pending nodes, and returns the latency of the slowest request.
     async fn send_query(&mut self, state: &mut QueryState, wait: &mut Wait) -> Result<Duration> {
-        let pending = self.pending_nodes(state).into_iter();
-        let requests = pending
+        let requests = self
+            .pending_nodes(state)
+            .into_iter()
             .map(|node| (node, state.query.request(node)))
             .collect();
         let dispatch = Dispatch::sequential_if(self.model.reads_can_abort_each_other());

@@ -179,8 +179,8 @@ mod tests {
     /// Returns the prefix length and the initials (as text) of each reversal.
     fn race_reversals(run: &[ExecutedStep]) -> Vec<(usize, Vec<String>)> {
         let to_strings = |steps: &[Step]| steps.iter().map(Step::to_string).collect();
-        let race_reversals = reversals(run).into_iter();
-        race_reversals
+        reversals(run)
+            .into_iter()
             .map(|reversal| (reversal.prefix_len, to_strings(&reversal.initials)))
             .collect()
     }

@@ -203,8 +203,13 @@ fn key_and_message(invocation: &Invocation) -> (&str, &Value) {
 
 /// Returns the keys of an `assign` operation.
 fn assigned_keys(invocation: &Invocation) -> Vec<&str> {
-    let keys = invocation.value.as_seq().unwrap_or_default().iter();
-    keys.filter_map(Value::as_str).collect()
+    invocation
+        .value
+        .as_seq()
+        .unwrap_or_default()
+        .iter()
+        .filter_map(Value::as_str)
+        .collect()
 }
 
 fn seeks_to_beginning(invocation: &Invocation) -> bool {

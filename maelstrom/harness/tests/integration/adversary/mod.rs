@@ -155,8 +155,11 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     let run = simulate();
     run.assert_same(&simulate());
 
-    let events = run.journal().events().iter();
-    let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
+    let mut arrivals = run
+        .journal()
+        .events()
+        .iter()
+        .filter(|event| event.kind == EventKind::Receive);
     let mut seen_ids = BTreeSet::new();
     assert!(arrivals.all(|event| seen_ids.insert(event.message.id)));
     // The adversary sometimes delivers messages that a partition dropped earlier.

@@ -52,8 +52,11 @@ fn final_queries(lines: &[&str]) -> String {
 }
 
 fn anomalies(analysis: &LeaderElectionAnalysis) -> Vec<String> {
-    let findings = analysis.findings().into_iter();
-    findings.map(|finding| finding.anomaly).collect()
+    analysis
+        .findings()
+        .into_iter()
+        .map(|finding| finding.anomaly)
+        .collect()
 }
 
 #[test]
