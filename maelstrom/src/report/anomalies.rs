@@ -100,8 +100,10 @@ pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'stat
     let applies_to_workload =
         |group: &&Group| group.workloads.is_empty() || group.workloads.contains(&workload);
     GROUPS.iter().filter(applies_to_workload).find_map(|group| {
-        let mut anomalies = group.anomalies.iter();
-        let anomaly = anomalies.find(|anomaly| anomaly.name() == name)?;
+        let anomaly = group
+            .anomalies
+            .iter()
+            .find(|anomaly| anomaly.name() == name)?;
         Some((group.element_id(anomaly), anomaly))
     })
 }

@@ -102,7 +102,11 @@ impl Maelstrom {
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
         // Check the build again, because Eddy cannot know when Maelstrom started the nodes.
-        let transcript = match build.check_unchanged().map_err(Error::from).and(output) {
+        let output = match build.check_unchanged() {
+            Ok(()) => output,
+            Err(error) => Err(Error::from(error)),
+        };
+        let transcript = match output {
             Ok(output) => Transcript::new(&output),
             Err(error) => {
                 if error.is::<Interrupted>() {
@@ -111,7 +115,7 @@ impl Maelstrom {
                 return Err(error);
             }
         };
-        let run = transcript.find_own_run(new_runs)?;
+        let run = transcript.claim_run(new_runs)?;
 
         // Point the store's symlinks, such as `latest`, to this run.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
@@ -195,19 +199,19 @@ impl Transcript {
     /// Returns the run that this process has stored.
     ///
     /// There may be several new runs if another Maelstrom ran at the same time. A run that the
-    /// transcript names is preferred, and only such a run is registered for housekeeping.
-    fn find_own_run(&self, new_runs: Vec<PathBuf>) -> Result<RunDirectory> {
-        let Some(path) = new_runs.into_iter().max_by_key(|run| self.names(run)) else {
+    /// transcript mentions is preferred, and only such a run is registered for housekeeping.
+    fn claim_run(&self, new_runs: Vec<PathBuf>) -> Result<RunDirectory> {
+        let Some(path) = new_runs.into_iter().max_by_key(|run| self.mentions(run)) else {
             return Err(self.error(&self.text));
         };
         let run = RunDirectory::open(&path);
-        if self.names(run.path()) {
+        if self.mentions(run.path()) {
             housekeeping::register_run(run.path());
         }
         Ok(run)
     }
 
-    fn names(&self, run: &Path) -> bool {
+    fn mentions(&self, run: &Path) -> bool {
         run.file_name()
             .is_some_and(|name| self.text.contains(&*name.to_string_lossy()))
     }
@@ -282,13 +286,13 @@ fn with_absolute_path(argument: &str) -> PathBuf {
 /// Replaces a bare `maelstrom` at the start of a shell command with the installed launcher, which may not be on the
 /// `PATH`. Any other command is returned as it is.
 pub fn with_installed_launcher(command: String) -> String {
-    command
-        .strip_prefix("maelstrom ")
-        .and_then(|arguments| {
-            let maelstrom = Maelstrom::find().ok()??;
-            Some(format!("{} {arguments}", to_shell(&maelstrom.command())))
-        })
-        .unwrap_or(command)
+    if let Some(arguments) = command.strip_prefix("maelstrom ")
+        && let Ok(Some(maelstrom)) = Maelstrom::find()
+    {
+        format!("{} {arguments}", to_shell(&maelstrom.command()))
+    } else {
+        command
+    }
 }
 
 /// Returns a command as a line that a shell can run.

@@ -203,8 +203,12 @@ mod tests {
     use super::*;
 
     fn challenges(options: &str) -> Vec<String> {
-        let suites = TestSpec::example(options).unwrap().challenges().into_iter();
-        suites.filter_map(|suite| suite.challenge).collect()
+        TestSpec::example(options)
+            .unwrap()
+            .challenges()
+            .into_iter()
+            .filter_map(|suite| suite.challenge)
+            .collect()
     }
 
     #[test]

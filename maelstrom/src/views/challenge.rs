@@ -382,8 +382,8 @@ fn breaks_protocol(run: &RunResult) -> bool {
 
 /// Returns the challenge that follows `suite` in the official order, if any.
 fn next_challenge(suite: &Suite) -> Option<Suite> {
-    let official_suites = Suite::official().into_iter();
-    official_suites
+    Suite::official()
+        .into_iter()
         .skip_while(|other| other.name != suite.name)
         .nth(1)
 }

@@ -188,8 +188,10 @@ fn repeating_message_is_named_after_an_interrupt() {
     wait_for_output(&eddy, " of 80000 s simulated)");
     process.send_signal(Signal::INT);
     let output = process.wait();
-    let mut lines = output.text.lines();
-    let line = lines.find(|line| line.starts_with("Interrupted echo, seed 1"));
+    let line = output
+        .text
+        .lines()
+        .find(|line| line.starts_with("Interrupted echo, seed 1"));
     assert!(
         line.is_some_and(|line| line.contains("n0 sent seq-kv") && line.contains("\"sum\"")),
         "{}",

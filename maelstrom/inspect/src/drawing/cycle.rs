@@ -165,8 +165,10 @@ impl<'a> CycleLayout<'a> {
     /// header.
     fn arrow_y(&self, card_index: usize, event: usize) -> f64 {
         let top = self.cards[card_index].top_left.y;
-        let mut parts = self.transactions[card_index].parts.iter();
-        let row_index = parts.position(|part| part.events.contains(&event));
+        let row_index = self.transactions[card_index]
+            .parts
+            .iter()
+            .position(|part| part.events.contains(&event));
         row_index.map_or(top + HEADER_HEIGHT / 2.0, |row_index| {
             top + HEADER_HEIGHT + self.row_height * (row_index as f64 + 0.5)
         })

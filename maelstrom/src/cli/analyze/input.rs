@@ -194,8 +194,7 @@ fn resolve_workload(
     }
     // Both Eddy and Maelstrom save a run under its workload's name, as in `store/echo/20261125T183000.000Z`.
     infer_workload_from_path(path, workbench).ok_or_else(|| {
-        let workloads = workbench.workloads.iter();
-        let names: Vec<&str> = workloads.map(|workload| workload.name()).collect();
+        let names: Vec<&str> = workbench.workloads.iter().map(|workload| workload.name()).collect();
         format!(
             "{display_path} has no test.json, so its workload is unknown: name it with -w, one of {}",
             names.join(", ")

@@ -84,8 +84,11 @@ fn runs_without_results_can_be_compared() {
     let b = create_run(&temp_dir, "b", ONE_ADD, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
     let comparison = compare(&[&a, &b]).unwrap();
-    let mut rows = comparison.sections[0].rows.iter();
-    let verdict = rows.find(|row| row.name == "verdict").unwrap();
+    let verdict = comparison.sections[0]
+        .rows
+        .iter()
+        .find(|row| row.name == "verdict")
+        .unwrap();
     assert_eq!(verdict.values, ["still running", "ABORTED"]);
     // Section 1 lists the options that differ.
     assert!(comparison.sections[1].rows.is_empty());
