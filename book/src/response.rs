@@ -157,8 +157,10 @@ pub(crate) fn run_simulation(request: &ResolvedRequest) -> Result<Run, String> {
 pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
     let ResolvedRequest { setting, .. } = request;
     let load = Load::of_any(request.challenge.workload.clone());
-    let options = request.options.iter();
-    let mut load = options.fold(load, |load, (name, value)| load.option(name, value));
+    let mut load = request
+        .options
+        .iter()
+        .fold(load, |load, (name, value)| load.option(name, value));
     load = load.rate(setting.rate).time_limit(secs(setting.seconds));
     if let Some(concurrency) = request.concurrency {
         load = load.concurrency(concurrency);

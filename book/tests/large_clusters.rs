@@ -21,10 +21,12 @@ fn assert_bounds(name: &str, bounds: &Bounds) {
 }
 
 fn load(challenge: Challenge) -> Load {
-    let options = challenge.options.iter();
-    options.fold(Load::of_any(challenge.workload), |load, (name, value)| {
-        load.option(name, value)
-    })
+    challenge
+        .options
+        .iter()
+        .fold(Load::of_any(challenge.workload), |load, (name, value)| {
+            load.option(name, value)
+        })
 }
 
 #[test]

@@ -283,8 +283,10 @@ impl Drawing<'_> {
         // Collect a tuple `(node, fault name, start, end)` for each fault and each affected node.
         let node_faults = faults.iter().flat_map(|fault| {
             let [start_us, end_us] = [fault.from, fault.to].map(|time| time.as_micros() as i64);
-            let nodes = fault.nodes.iter();
-            nodes.map(move |node| (node.as_str(), &*fault.name, start_us, end_us))
+            fault
+                .nodes
+                .iter()
+                .map(move |node| (node.as_str(), &*fault.name, start_us, end_us))
         });
         let node_faults: Vec<(&str, &str, i64, i64)> = node_faults.collect();
         let lanes: Vec<(&str, usize)> = self

@@ -22,8 +22,10 @@ pub(super) struct LabelRules(Vec<(String, String)>);
 impl LabelRules {
     /// Returns the label for a message body, or `None` if no condition matches.
     pub fn label(&self, body: &Json) -> Option<String> {
-        let mut rules = self.0.iter();
-        let (_, template) = rules.find(|(condition, _)| matches_condition(condition, body))?;
+        let (_, template) = self
+            .0
+            .iter()
+            .find(|(condition, _)| matches_condition(condition, body))?;
         Some(fill_template(template, body))
     }
 }

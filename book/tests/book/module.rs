@@ -61,8 +61,7 @@ fn first_difference(native: &Json, wasm: &Json, location: &str) -> Option<String
         |key: &str, a: &Json, b: &Json| first_difference(a, b, &format!("{location} {key}"));
     match (native, wasm) {
         (Json::Object(a), Json::Object(b)) if a.len() == b.len() => {
-            let mut pairs = a.iter();
-            pairs.find_map(|(key, value)| {
+            a.iter().find_map(|(key, value)| {
                 compare_children(key, value, b.get(key).unwrap_or(&Json::Null))
             })
         }

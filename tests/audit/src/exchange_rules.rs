@@ -265,8 +265,7 @@ fn shows_link(exchange: &Exchange<'_>) -> bool {
         return sender.is_string();
     };
     let until = (exchange.subject["to-ms"].as_f64().unwrap() * 1e3) as i64 - TIMEOUT_US;
-    let mut messages = exchange.record.messages.values();
-    let is_used = messages.any(|message| {
+    let is_used = exchange.record.messages.values().any(|message| {
         exchange.is_on_link(message)
             && message.is_request()
             && (since + 1..until).contains(&message.sent)

@@ -64,8 +64,11 @@ pub struct Statement<'a> {
 
 pub fn statements(record: &Record) -> Vec<Statement<'_>> {
     let story = &record.results["story"];
-    let generalizes =
-        |text: &str| (GENERALIZATIONS.iter()).any(|word| text.to_lowercase().contains(word));
+    let generalizes = |text: &str| {
+        GENERALIZATIONS
+            .iter()
+            .any(|word| text.to_lowercase().contains(word))
+    };
     let mut statements = Vec::new();
     let mut add = |text: &str, source, needs_rule| {
         statements.push(Statement {

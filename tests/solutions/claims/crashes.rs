@@ -74,10 +74,13 @@ impl Claim {
 
     fn run(&self, config: &Configuration) -> Run {
         let make_node = self.step.node_factory();
-        let options = self.challenge.options.iter();
-        let load = options.fold(config.load(), |load, (name, value)| {
-            load.option(name, value)
-        });
+        let load = self
+            .challenge
+            .options
+            .iter()
+            .fold(config.load(), |load, (name, value)| {
+                load.option(name, value)
+            });
         config
             .simulation()
             .nodes(config.nodes, move |cx: &Context| make_node(cx))

@@ -113,12 +113,11 @@ fn timeline(
     };
     match fault {
         Fault::Split => on_network(cut(minority, majority, false)),
-        Fault::Ring => {
-            let cuts = ring(&[minority, majority].concat()).into_iter();
-            cuts.map(|cut| (BEGINS_AT, cut))
-                .chain([(ENDS_AT, Command::Heal)])
-                .collect()
-        }
+        Fault::Ring => ring(&[minority, majority].concat())
+            .into_iter()
+            .map(|cut| (BEGINS_AT, cut))
+            .chain([(ENDS_AT, Command::Heal)])
+            .collect(),
         Fault::OneWay if rng.random() => on_network(cut(minority, majority, true)),
         Fault::OneWay => on_network(cut(majority, minority, true)),
         Fault::Loss => on_network(Command::Lose { share: 0.1 }),

@@ -26,8 +26,8 @@ fn assert_lease_survives(
 ) {
     for_seeds(SEEDS, |seed| {
         let (simulation, latest_claim) = cluster(seed, Variant::Hardened, 5);
-        let schedules = make_schedules(&latest_claim).into_iter();
-        let run = schedules
+        let run = make_schedules(&latest_claim)
+            .into_iter()
             .fold(simulation, |simulation, schedule| {
                 simulation.nemesis(schedule)
             })
