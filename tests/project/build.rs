@@ -299,6 +299,7 @@ fn make_compare_uses_the_harness_that_was_asked_for() {
 
 /// Runs `scripts/build-suite` in an empty target directory, and returns whether its last build optimized Eddy. Cargo,
 /// `uname` and Eddy are mocks. `eddy_status` is the exit status of a simulated test. `maelstrom` is a launcher, or empty.
+/// `maelstrom/tests/workbench/scripts.rs` runs the script with the real Eddy.
 fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8, maelstrom: &str) -> bool {
     let clone = tempfile::tempdir().unwrap();
     create_stub_project(clone.path());
@@ -337,7 +338,7 @@ fn eddy_is_optimized_for_high_rates_in_real_time() {
         ("5c eddy", true, true),
         ("all", true, true),
     ] {
-        let actual = [("Linux", 255), ("Linux", 254), ("Darwin", 254)]
+        let actual = [("Linux", 1), ("Linux", 254), ("Darwin", 254)]
             .map(|(system, status)| optimizes_eddy(arguments, system, status, ""));
         assert_eq!(
             actual,
