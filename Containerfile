@@ -9,11 +9,14 @@ ARG EDDY_BASE_IMAGE=docker.io/library/python:3-slim-trixie
 FROM ${EDDY_RUST_IMAGE} AS build
 WORKDIR /glomers
 COPY . .
-RUN cargo build --profile dist --locked -p eddy
+# The virtual machines of Podman and Colima have several cores, but only 2 GiB by default. This build therefore runs one
+# compiler for every 2 GiB, and avoids the profile `dist`, which optimizes each crate as one unit.
+RUN jobs=$(awk -v cores="$(nproc)" '/^MemTotal:/ { n = int($2 / 2^21 + 0.5); print (n < 1 ? 1 : n > cores ? cores : n) }' /proc/meminfo) && \
+    cargo build --release --locked --jobs "$jobs" -p eddy
 
 FROM ${EDDY_BASE_IMAGE} AS eddy
 RUN apt-get update && apt-get install --yes --no-install-recommends gdb && rm -rf /var/lib/apt/lists/*
-COPY --from=build /glomers/target/dist/eddy /usr/local/bin/
+COPY --from=build /glomers/target/release/eddy /usr/local/bin/
 WORKDIR /work
 ENTRYPOINT ["eddy"]
 

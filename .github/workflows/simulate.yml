@@ -37,6 +37,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v7
       - run: scripts/merge-seeds ${{ matrix.campaign }}-*/seeds.jsonl
+  # These include the stage `maelstrom`, for which .ci/run installs Maelstrom.
   release-stages:
     uses: ./.github/workflows/test.yml
     with: { release: true }
@@ -67,12 +68,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        engine: [podman, docker]
-    runs-on: ubuntu-24.04
+        include:
+          - { engine: podman, os: ubuntu-24.04 }
+          - { engine: docker, os: ubuntu-24.04 }
+          # The guide's commands are for this processor.
+          - { engine: docker, os: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
-      - run: rustup target add x86_64-unknown-linux-musl
       - run: scripts/test-container
         env: { EDDY_ENGINE: "${{ matrix.engine }}" }
   audit:

@@ -1,6 +1,7 @@
 //! `eddy new`: creates a *starter* in the chosen language. A starter is a minimal node that users extend into their own
 //! solutions.
 
+mod container;
 mod rust;
 
 use std::fs;
@@ -8,11 +9,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
+use eddy_harness::text::shell_quote;
 
 use super::console::print;
 use super::usage_error;
 use crate::spec::own_program_name_elsewhere;
 use crate::table::align_columns;
+use container::Container;
 use rust::Source;
 
 #[derive(Args)]
@@ -40,6 +43,9 @@ enum Language {
     Cpp,
 }
 
+const GO_BUILD_COMMAND: &str = "go build -o node";
+const CPP_BUILD_COMMAND: &str = "c++ -std=c++17 -O2 -pthread -o node node.cpp";
+
 /// Compiles the Java starter, and writes a wrapper script that runs it from any working directory.
 const JAVA_BUILD_COMMAND: &str = "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node";
 
@@ -47,8 +53,8 @@ const JAVA_BUILD_COMMAND: &str = "javac Node.java && printf '#!/bin/sh\\nexec ja
 struct Starter {
     /// The relative path and contents of each file. The node's source file comes first.
     files: Vec<(&'static str, String)>,
-    /// The build command, to be run in the starter's directory. It is `None` for an interpreted language.
-    build_command: Option<&'static str>,
+    /// The commands to run in the starter's directory before a test, such as the build.
+    setup_commands: Vec<String>,
     /// The path to pass to `eddy test --bin`, relative to the starter's directory.
     program_path: String,
     /// Additional commands to suggest, each with a description.
@@ -68,7 +74,7 @@ impl Language {
             Language::Javascript => (&files! { "../../starters/javascript": "node.js"; }, None),
             Language::Go => (
                 &files! { "../../starters/go": "node.go" "go.mod"; },
-                Some("go build -o node"),
+                Some(GO_BUILD_COMMAND),
             ),
             Language::Java => (
                 &files! { "../../starters/java": "Node.java"; },
@@ -76,7 +82,7 @@ impl Language {
             ),
             Language::Cpp => (
                 &files! { "../../starters/cpp": "node.cpp"; },
-                Some("c++ -std=c++17 -O2 -pthread -o node node.cpp"),
+                Some(CPP_BUILD_COMMAND),
             ),
         };
         if options.glomers.is_some() {
@@ -93,7 +99,7 @@ impl Language {
                 .iter()
                 .map(|&(file, text)| (file, text.to_owned()))
                 .collect(),
-            build_command,
+            setup_commands: Vec::from_iter(build_command.map(str::to_owned)),
             program_path: format!("./{program}"),
             suggestions: &[],
         })
@@ -108,17 +114,19 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
             directory.display()
         )));
     }
-    let starter = options.lang.starter(options).map_err(usage_error)?;
+    let mut starter = options.lang.starter(options).map_err(usage_error)?;
     for (name, text) in &starter.files {
         let file = directory.join(name);
         let parent = file.parent().unwrap_or(directory);
         fs::create_dir_all(parent).with_context(|| parent.display().to_string())?;
         fs::write(&file, text).with_context(|| file.display().to_string())?;
+        if text.starts_with("#!/") {
+            make_executable(&file)?;
+        }
         print(&format!("wrote {}", file.display()));
     }
-    if starter.build_command.is_none() {
-        let (source_file, _) = starter.files[0];
-        make_executable(&directory.join(source_file))?;
+    if let Some(container) = Container::from_environment() {
+        container.adapt(options.lang, &mut starter);
     }
     print(&next_steps(directory, &starter));
     Ok(0)
@@ -127,8 +135,9 @@ pub(super) fn run(options: &NewOptions) -> Result<u8> {
 /// Returns instructions for the user: the commands that build the starter and test it on the first two challenges (echo
 /// and unique IDs).
 fn next_steps(directory: &Path, starter: &Starter) -> String {
-    let mut text = format!("\nNext:\n  cd {}\n", directory.display());
-    if let Some(command) = starter.build_command {
+    let directory = shell_quote(&directory.to_string_lossy());
+    let mut text = format!("\nNext:\n  cd {directory}\n");
+    for command in &starter.setup_commands {
         text += &format!("  {command}\n");
     }
     let program_path = &starter.program_path;

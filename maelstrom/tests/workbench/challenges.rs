@@ -18,7 +18,7 @@ use crate::simulated::python_path;
 
 /// A Python script that disables ptrace and then executes its arguments as a command. Like a container runtime, the
 /// script blocks ptrace with a seccomp filter. Eddy needs ptrace to simulate a node.
-const WITHOUT_PTRACE: &str = r#"
+pub(crate) const WITHOUT_PTRACE: &str = r#"
 import ctypes, os, platform, struct, sys
 ptrace = {"x86_64": 101, "aarch64": 117}[platform.machine()]
 steps = [(0x20, 0, 0, 0), (0x15, 0, 1, ptrace), (6, 0, 0, 0x50001), (6, 0, 0, 0x7FFF0000)]

@@ -7,7 +7,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use super::limited::{self, find_program, skipped};
+use crate::challenges::WITHOUT_PTRACE;
+use crate::comparing::can_simulate;
 use crate::executable::write_executable;
+use crate::simulated::python_path;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -160,6 +163,37 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");
 }
 
+/// Cargo is a mock, but Eddy is real, because the script depends on its exit codes.
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn build_script_optimizes_eddy_for_kafka_only_without_ptrace() {
+    if !can_simulate() {
+        return;
+    }
+    let fake_cargo = r#"#!/bin/sh
+        case $1 in
+        metadata) printf '{"target_directory":"%s/target"}' "$(pwd -P)" ;;
+        build) echo "$*" >last-build && mkdir -p target/release && ln -sf "$EDDY" target/release/eddy ;;
+        esac"#;
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let without_ptrace = [python_path().unwrap(), "-c", WITHOUT_PTRACE];
+    for (wrapper, is_quick) in [(&[][..], true), (&without_ptrace, false)] {
+        let clone = tempfile::tempdir().unwrap();
+        let path = |name: &str| clone.path().join(name);
+        std::fs::create_dir(path("maelstrom")).unwrap();
+        for name in ["scripts", "maelstrom/suites.toml"] {
+            symlink(root.join(name), path(name)).unwrap();
+        }
+        write_executable(&path("cargo"), fake_cargo);
+        let eddy = concat!("EDDY=", env!("CARGO_BIN_EXE_eddy"));
+        let settings = [eddy, "CARGO=./cargo", "CARGO_BUILD_TARGET=", "MAELSTROM="];
+        let command = [&settings, wrapper, &["scripts/build-suite", "kafka"]].concat();
+        assert_succeeds(clone.path(), Path::new("env"), &command);
+        let build = std::fs::read_to_string(path("last-build")).unwrap();
+        assert_eq!(build.contains("quick-build.toml"), is_quick, "{build}");
+    }
+}
+
 /// Stands in for Docker and Podman. It appends each call to the file `calls`, with every argument in brackets. The
 /// container's working directory is `mount`, and its Eddy exits with 7.
 const MOCK_ENGINE: &str = r#"#!/bin/sh
@@ -218,6 +252,11 @@ impl ContainerFixture {
     /// Runs the script through a link on the `PATH`, and expects the exit code `code`. Returns the calls of the
     /// engines, followed by the script's stderr. `ROOT` replaces the fixture's directory.
     fn run(&self, arguments: &[&str], code: i32) -> String {
+        self.run_with(&[("EDDY_SHARD", "3/16")], arguments, code)
+    }
+
+    /// Like [`ContainerFixture::run`], with these variables in the environment.
+    fn run_with(&self, variables: &[(&str, &str)], arguments: &[&str], code: i32) -> String {
         let root = self.root.to_str().unwrap();
         let calls = self.root.join("bin/calls");
         std::fs::write(&calls, "").unwrap();
@@ -227,7 +266,7 @@ impl ContainerFixture {
             .current_dir(self.root.join("my node"))
             .env_clear()
             .env("PATH", format!("{root}/bin:/usr/bin:/bin"))
-            .env("EDDY_SHARD", "3/16");
+            .envs(variables.iter().copied());
         let result = limited::run_with_timeout(&mut command, TIMEOUT);
         assert_eq!(result.status.code(), Some(code), "{}", result.stderr);
         assert_eq!(result.stdout, "", "stdout is reserved for Eddy");
@@ -301,4 +340,85 @@ fn container_script_rejects_a_path_outside_the_working_directory() {
         assert!(error.starts_with(expected), "{error}");
     }
     fixture.run(&["test", "--bin", "../my node/new", "--", "../node"], 7);
+}
+
+#[test]
+fn container_script_passes_a_listed_variable_and_names_the_others() {
+    let fixture = ContainerFixture::new("docker", "");
+    let run = |listed, command, code| {
+        let variables = [
+            ("EDDY_ENV", listed),
+            ("ROUND", "hidden"),
+            ("ROUND_MS", "hidden"),
+            ("TERM", "hidden"),
+        ];
+        let text = fixture.run_with(&variables, &[command], code);
+        assert!(!text.contains("hidden") && !text.contains("TERM"), "{text}");
+        text
+    };
+    let text = run("ROUND_MS", "test", 7);
+    assert!(text.contains("[--env][ROUND_MS]"), "{text}");
+    assert!(!text.contains("[ROUND]"), "{text}");
+    assert!(text.contains("variables: ROUND."), "{text}");
+
+    assert!(run("", "scorecard", 7).contains("variables: ROUND ROUND_MS."));
+    assert!(!run("", "list", 7).contains("note:"));
+    assert!(!run("ROUND, ROUND_MS", "test", 7).contains("note:"));
+    assert!(run("RUOND", "test", 7).contains("EDDY_ENV lists RUOND, but"));
+    // Podman would expand the star to the whole environment.
+    for listed in ["*", "ROUND=1"] {
+        assert!(run(listed, "test", 254).contains("expected names of variables"));
+    }
+}
+
+/// Returns what the real `eddy new` prints through the script, on a host whose `uname` prints `system`.
+fn starter_commands(system: &str, language: &str) -> String {
+    let fixture = ContainerFixture::new("podman", "");
+    let eddy = format!(
+        "#!/bin/sh\nexec '{}' \"$@\" >&2\n",
+        env!("CARGO_BIN_EXE_eddy")
+    );
+    write_executable(&fixture.root.join("image/eddy"), eddy);
+    let uname = format!("#!/bin/sh\necho {system}\n");
+    write_executable(&fixture.root.join("bin/uname"), uname);
+    symlink(
+        env!("CARGO_MANIFEST_DIR"),
+        fixture.root.join("clone/maelstrom"),
+    )
+    .unwrap();
+    fixture.run(&["new", "--lang", language, "my node"], 0)
+}
+
+#[test]
+fn starter_commands_give_a_program_that_runs_in_the_container() {
+    for (system, language, command) in [
+        ("Linux", "go", "cd 'my node'\n  go build"),
+        ("Linux", "rust", "--bin target/debug/my-node"),
+        ("Linux", "javascript", "export EDDY_BASE_IMAGE="),
+        ("Darwin", "java", "export EDDY_BASE_IMAGE="),
+        ("Darwin", "cpp", "podman run --rm"),
+    ] {
+        let text = starter_commands(system, language);
+        assert!(text.contains(command), "{command}: {text}");
+    }
+}
+
+/// `scripts/test-container` runs the printed commands, and so those of the guide.
+#[test]
+fn starter_commands_on_a_mac_are_those_of_the_guide() {
+    let printed = (starter_commands("Darwin", "go") + &starter_commands("Darwin", "rust"))
+        .replace("amd64", "arm64")
+        .replace("x86_64", "aarch64");
+    for command in [
+        "GOOS=linux GOARCH=arm64 go build -o node",
+        "rustup target add aarch64-unknown-linux-musl\n",
+        "RUSTFLAGS=-Clinker=rust-lld cargo build --target aarch64-unknown-linux-musl\n",
+        "--bin target/aarch64-unknown-linux-musl/debug/my-node\n",
+    ] {
+        assert!(printed.contains(command), "{command}: {printed}");
+        assert!(
+            include_str!("../../../docs/guide.md").contains(command),
+            "{command}"
+        );
+    }
 }

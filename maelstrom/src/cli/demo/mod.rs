@@ -12,7 +12,7 @@ use crate::Workbench;
 use crate::check::Verdict;
 use crate::run::{FinishedRun, perform_run};
 use crate::seed::Seed;
-use crate::spec::{Output, TestSpec, Verbosity};
+use crate::spec::{Output, TestSpec, Verbosity, own_program_name};
 use eddy_harness::stderr::eprint_line;
 
 /// The test options for both the broken and the fixed node. The bug affects nearly every broadcast value, so a test of
@@ -44,12 +44,11 @@ second program passes on every value that is new to it, from clients and neighbo
 
 const NEXT_STEPS: &str = "
 Next:
-  eddy new --lang python my-node     a starter node that solves echo; --help lists more languages
+  eddy new --lang python my-node    # a starter node that solves echo. --help lists more languages
   eddy test 1 --bin ./my-node/node.py
-  eddy workloads broadcast           the messages to add next, and what the checker requires
-  eddy test 3c --bin ./my-node/node.py --watch
-                                     broadcast under partitions, again after every change
-  eddy serve                         the pages of all runs in a browser";
+  eddy workloads broadcast          # the messages to add next, and what the checker requires
+  eddy test 3c --bin ./my-node/node.py --watch    # broadcast under partitions, after every change
+  eddy serve                        # the pages of all runs in a browser";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum DemoNode {
@@ -73,9 +72,8 @@ pub(super) fn run(workbench: &Workbench) -> Result<u8> {
     print(FIX_EXPLANATION);
     let fixed_run = test_node("fixed-broadcast", workbench)?;
     let [broken_dir, fixed_dir] = [&broken_run, &fixed_run].map(|run| run.directory.display());
-    print(&format!(
-        "{NEXT_STEPS}\n  eddy compare {broken_dir} {fixed_dir}\n"
-    ));
+    let next_steps = format!("{NEXT_STEPS}\n  eddy compare {broken_dir} {fixed_dir}\n");
+    print(&next_steps.replace("\n  eddy ", &format!("\n  {} ", own_program_name())));
     let is_as_expected = broken_run.results.verdict() == Verdict::Invalid
         && fixed_run.results.verdict() == Verdict::Valid;
     Ok(u8::from(!is_as_expected))

@@ -91,7 +91,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     };
     Starter {
         files: files.map(instantiate).to_vec(),
-        build_command: Some("cargo build"),
+        setup_commands: vec!["cargo build".to_owned()],
         program_path: format!("target/debug/{name}"),
         suggestions: &[
             (
