@@ -24,7 +24,7 @@ jobs:
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
-    timeout-minutes: 150
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
       # Git and Firefox refuse directories that belong to another user.

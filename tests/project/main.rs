@@ -8,6 +8,7 @@ mod lesson_exercises;
 mod lesson_rules;
 mod lesson_steps;
 mod links;
+mod maelstrom_stage;
 mod new_challenge;
 mod one_file;
 mod one_file_runtime;

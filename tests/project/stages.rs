@@ -2,6 +2,8 @@
 
 use std::process::{Command, Output};
 
+use eddy_harness::skip::skipped;
+
 fn verify(cargo: &str, stages: &[&str]) -> Output {
     Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/verify"))
         .args(stages)
@@ -31,6 +33,35 @@ fn each_failed_stage_gets_a_command_that_repeats_it() {
         text.ends_with("\n  scripts/verify doc\n  scripts/verify shards\n"),
         "{text}"
     );
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn missing_maelstrom_is_a_listed_skip_unless_it_is_required() {
+    if Command::new("python3").arg("--version").output().is_err() {
+        return skipped("scripts/test-maelstrom needs python3");
+    }
+    // The copy has no installed Maelstrom, and the mock of `type` finds none on the PATH.
+    let script = r#"
+        type() { [ "$2" != maelstrom ] && builtin type "$@"; }
+        export -f type
+        cp -R "$0/scripts" . && env MAELSTROM= NO_SKIPS= $1 scripts/verify maelstrom"#;
+    for (setting, code, row) in [
+        ("", 0, "skip    maelstrom"),
+        ("NO_SKIPS=1", 1, "FAILED  maelstrom"),
+        ("MAELSTROM=mistyped", 1, "FAILED  maelstrom"),
+    ] {
+        let clone = tempfile::tempdir().unwrap();
+        let output = Command::new("bash")
+            .args(["-c", script, env!("CARGO_MANIFEST_DIR"), setting])
+            .current_dir(&clone)
+            .output()
+            .unwrap();
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(text.contains(row), "{text}");
+        assert!(text.contains("There is no Maelstrom"), "{text}");
+    }
 }
 
 #[test]
