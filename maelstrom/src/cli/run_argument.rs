@@ -1,11 +1,12 @@
 //! Resolves a command-line argument that refers to a stored run. The argument is a path, or the name of a test such as
-//! `3d`, which means the latest run of that test. The path of a store, or of a workload's directory in it, means its latest
+//! `3d` or of a workload, which means its latest run. The path of a store, or of a workload's directory in it, means its latest
 //! run.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use eddy_harness::host::is_executable;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{INTERRUPTED_REASON, RunDirectory, RunState};
 
@@ -30,14 +31,17 @@ pub(super) fn resolve(argument: &Path, store: &Path) -> Result<PathBuf> {
     runs_of_test(name, store)
         .next()
         .or_else(|| run_at_time(name, store))
+        .or_else(|| latest_run(&runs_of_group(name, store)).cloned())
         .ok_or_else(|| no_run_error(name, store))
 }
 
-/// Returns `argument` as the name of a test, or `None` if it is a path. A path that exists is never a name.
+/// Returns `argument` as the name of a test, or `None` if it is a path. A path that exists is
+/// never a name, except for a program, which is often named after its workload.
 pub(super) fn as_test_name(argument: &Path) -> Option<&str> {
+    let is_program = |name| is_executable(argument) && Suite::named(name).is_ok();
     argument
         .to_str()
-        .filter(|name| !name.contains('/') && !argument.exists())
+        .filter(|name| !name.contains('/') && (!argument.exists() || is_program(name)))
 }
 
 /// Returns the latest run in a store or in a workload's directory, preferring one that has ended. If there was a choice,
@@ -73,6 +77,19 @@ pub(super) fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = Pat
     find_runs(store)
         .into_iter()
         .filter(move |run| suites_of(run).any(|suite| suite.has_name(name)) && has_ended(run))
+}
+
+/// Returns the runs of a workload or of a group of tests, such as `3`, newest first.
+pub(super) fn runs_of_group(name: &str, store: &Path) -> Vec<PathBuf> {
+    let group = Suite::named(name).unwrap_or_default();
+    let is_member = |suite: Suite| group.iter().any(|member| member.name == suite.name);
+    let mut runs = find_runs(store);
+    runs.retain(|run| {
+        run.parent()
+            .is_some_and(|workload| workload.file_name() == Some(name.as_ref()))
+            || suites_of(run).any(is_member)
+    });
+    runs
 }
 
 /// Returns whether a run is neither in progress nor was interrupted.
@@ -135,10 +152,7 @@ pub(super) fn no_run_error(name: &str, store: &Path) -> anyhow::Error {
         format!("no run of {name} has finished")
     } else {
         match Suite::named(name) {
-            Ok(suites) if suites.iter().any(|suite| suite.has_name(name)) => {
-                format!("{store} has no run of {name}")
-            }
-            Ok(_) => format!("{name} is a group of tests, not one test"),
+            Ok(_) => format!("{store} has no run of {name}"),
             Err(_) => format!("{name} is not a directory, a file or the name of a test in {store}"),
         }
     };

@@ -26,7 +26,7 @@ Example:
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TrafficOptions {
-    /// A test such as 3d for its latest run, or the directory of an Eddy or Maelstrom run
+    /// A test such as 3d or a workload, for its latest run, or the directory of an Eddy or Maelstrom run
     #[arg(value_name = "RUN", default_value = "store/latest")]
     run: PathBuf,
 

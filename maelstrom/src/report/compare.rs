@@ -16,7 +16,7 @@ use super::{BuildComparison, NamedRun, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric};
 use crate::spec::{SuiteTag, displayed_options};
-use crate::stored::{Measurement, StoredRun, is_run};
+use crate::stored::{Measurement, StoredRun, is_run, saved_results};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare, with their labels.
@@ -91,7 +91,8 @@ impl ComparedRun {
 
     fn read(path: &Path) -> Result<ComparedRun> {
         let directory = RunDirectory::open(path);
-        let history = if is_run(path) && !directory.has_history() {
+        let history = if !directory.has_history() && (is_run(path) || saved_results(path).is_some())
+        {
             History::default()
         } else {
             directory.history()?

@@ -17,5 +17,6 @@ pub use messages::{read_message_log, read_messages, read_trace};
 pub use metrics_log::{Subject, append_to_metrics_log, finished_runs};
 pub use run::{
     MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,
+    saved_results,
 };
 pub use text::description_without_seed;

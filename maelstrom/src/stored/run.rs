@@ -4,12 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
+use eddy_harness::limits::STORED_FILE_BYTES;
 use eddy_harness::store::{
     INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
 
 use super::{Analysis, Source, store_of, text};
-use crate::edn::Value;
+use crate::edn::{self, Value};
 use crate::history::History;
 use crate::results::{Metric, Metrics, Refusals, RunResult, count_mismatches, is_valid_in_eddy};
 use crate::spec::SuiteTag;
@@ -80,7 +81,9 @@ impl StoredRun {
     /// Like [`with_history`](StoredRun::with_history), but without an analysis.
     pub fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
         let state = directory.state();
-        let results = directory.results_edn();
+        let results = directory
+            .results_edn()
+            .or_else(|| saved_results(directory.path()));
         let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
         let result = match (&results, &state) {
@@ -168,6 +171,18 @@ impl StoredRun {
         }
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
+}
+
+/// Reads a `results.edn` that was saved without the rest of its run. `path` is that file under any
+/// name, or its directory.
+pub fn saved_results(path: &Path) -> Option<Value> {
+    let metadata = path.metadata().ok()?;
+    if !metadata.is_file() || metadata.len() > STORED_FILE_BYTES.get() {
+        return RunDirectory::open(path).results_edn();
+    }
+    edn::parse(&fs::read_to_string(path).ok()?)
+        .ok()
+        .filter(|results| results.get("valid?").is_some())
 }
 
 /// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported as `broke off`, because

@@ -469,3 +469,30 @@ fn invalid_arguments_are_rejected_with_a_hint() {
         assert!(error.contains(expected), "{arguments}: {error}");
     }
 }
+
+#[test]
+fn saved_results_are_compared_without_their_runs() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, cost) in [
+        ("a.edn", 20.0),
+        ("b.edn", 20.2),
+        ("c.edn", 5.0),
+        ("d.edn", 5.1),
+    ] {
+        let results = format!("{{:valid? true, :net {{:servers {{:msgs-per-op {cost}}}}}}}");
+        fs::write(dir.path().join(name), results).unwrap();
+    }
+    for (arguments, answer) in [
+        (
+            "compare a.edn c.edn",
+            "c.edn against a.edn: 75 % fewer messages",
+        ),
+        (
+            "compare a.edn b.edn --vs c.edn d.edn",
+            "right side against left side: 75 % fewer messages",
+        ),
+    ] {
+        let output = run_eddy(&dir, arguments, 0);
+        assert!(output.contains(answer), "{output}");
+    }
+}

@@ -343,6 +343,9 @@ fn name_of_a_test_means_its_latest_run() {
     );
     assert_output(dir.eddy("traffic 3e"), 0, &["Test 3e:"]);
     assert_output(dir.eddy("analyze 3e"), 0, &["T000003"]);
+    for arguments in ["analyze broadcast", "traffic broadcast", "traffic 3"] {
+        assert_output(dir.eddy(arguments), 0, &["msgs/op"]);
+    }
     assert_output(dir.eddy("messages 3e"), 0, &["read_ok"]);
     assert_output(dir.eddy("export history 3e"), 0, &["invoke"]);
     assert_output(
@@ -356,7 +359,7 @@ fn name_of_a_test_means_its_latest_run() {
             "traffic 3c",
             "store has no run of 3c. The tests with stored runs are: 3b, 3d, 3e.",
         ),
-        ("traffic 3", "3 is a group of tests"),
+        ("traffic kafka", "store has no run of kafka"),
     ] {
         assert_output(dir.eddy(arguments), 254, &[error]);
     }

@@ -11,8 +11,9 @@ use eddy_harness::store::RunDirectory;
 use crate::cli::{run_argument, usage_error};
 use crate::report::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
 use crate::spec::own_program_name;
-use crate::stored::{Subject, find_runs, is_run, is_same_run, runs_within, store_of};
-use crate::suite::Suite;
+use crate::stored::{
+    Subject, find_runs, is_run, is_same_run, runs_within, saved_results, store_of,
+};
 
 /// Compares the two latest builds in the test of the newest run.
 pub(super) fn newest_builds(store: &Path) -> Result<BuildComparison> {
@@ -43,7 +44,7 @@ pub(super) fn latest_builds(argument: &Path, store: &Path) -> Result<BuildCompar
 /// Compares the two latest builds in a test, or else in the newest test of a workload or a group.
 fn builds_with_name(name: &str, store: &Path) -> Option<BuildComparison> {
     BuildComparison::of_latest_builds(store, &Subject::Test(name.to_owned()))
-        .or_else(|| builds_of_newest(&runs_of_group(name, store)))
+        .or_else(|| builds_of_newest(&run_argument::runs_of_group(name, store)))
 }
 
 /// Returns one run for each argument.
@@ -95,7 +96,7 @@ pub(super) fn side(arguments: &[PathBuf], store: &Path) -> Result<Vec<NamedRun>>
 /// Returns the run that an argument refers to. A path with runs takes precedence over a name. Any
 /// other file does not, because a program is often named after its workload.
 fn resolve(argument: &Path, store: &Path) -> Result<NamedRun> {
-    let path = if is_run(argument) {
+    let path = if is_run(argument) || saved_results(argument).is_some() {
         Some(argument.to_owned())
     } else {
         run_argument::latest_run_within(argument, " and its build")
@@ -113,10 +114,10 @@ fn resolve(argument: &Path, store: &Path) -> Result<NamedRun> {
     let problem = if argument.is_dir() {
         "has no run"
     } else {
-        "is not a directory"
+        "is not a directory or a file of results"
     };
     Err(usage_error(format_args!(
-        "{} {problem}: expected the directory of a run, such as store/latest, or a store",
+        "{} {problem}: expected the directory of a run, such as store/latest, a store, or a copy of results.edn",
         argument.display()
     )))
 }
@@ -125,22 +126,9 @@ fn run_with_name(name: &str, store: &Path) -> Option<PathBuf> {
     run_argument::runs_of_test(name, store)
         .next()
         .or_else(|| find_run_by_name(store, name))
-        .or_else(|| run_argument::latest_run(&runs_of_group(name, store)).cloned())
+        .or_else(|| run_argument::latest_run(&run_argument::runs_of_group(name, store)).cloned())
         .or_else(|| newest_builds(store).ok()?.run_of_build(name))
         .or_else(|| stores_nearby().find_map(|store| find_run_by_name(&store, name)))
-}
-
-/// Returns the runs of a workload or of a group of tests, such as `3`, newest first.
-fn runs_of_group(name: &str, store: &Path) -> Vec<PathBuf> {
-    let group = Suite::named(name).unwrap_or_default();
-    let is_member = |suite: Suite| group.iter().any(|member| member.name == suite.name);
-    let mut runs = find_runs(store);
-    runs.retain(|run| {
-        run.parent()
-            .is_some_and(|workload| workload.file_name() == Some(name.as_ref()))
-            || run_argument::suites_of(run).any(is_member)
-    });
-    runs
 }
 
 /// Returns the directories that may be stores beside the default one, such as `old` and `old/store`.

@@ -17,6 +17,7 @@ Examples:
   eddy compare 3d       the two latest builds in 3d: did my change help?
   eddy compare 3d 3e    the latest build in each
   eddy compare a/store b/store
+  eddy compare old-results.edn new-results.edn
   eddy compare store/broadcast/2*
   eddy compare old/store/broadcast/2* --vs new/store/broadcast/2*";
 

@@ -16,7 +16,13 @@ use crate::stored::{Measurement, Status, is_same_run, store_of, test_options};
 use crate::suite::Suite;
 
 /// The options that change a run although its record has them only in the command.
-const UNRECORDED_OPTIONS: [&str; 4] = ["--schedule", "--lww-kv", "--shrunk", "--preempt"];
+const UNRECORDED_OPTIONS: [&str; 5] = [
+    "--schedule",
+    "--timer-scale",
+    "--lww-kv",
+    "--shrunk",
+    "--preempt",
+];
 
 /// The options of a replay command that select its one run and its harness.
 const REPLAY_OPTIONS: [&str; 5] = [
@@ -113,7 +119,7 @@ impl Build {
             if self.has_run(path) {
                 return;
             }
-            if path.is_dir() {
+            if path.exists() {
                 self.directories.push(path.clone());
             }
         }
@@ -138,6 +144,11 @@ impl Build {
     /// Returns whether the runs record their program's version. Those of a Maelstrom that the user started do not.
     pub(super) fn has_known_version(&self) -> bool {
         self.record().program_stamp.is_some()
+    }
+
+    /// Returns whether the runs record their test. A saved `results.edn` does not.
+    pub(super) fn has_known_test(&self) -> bool {
+        !self.record().workload.is_empty()
     }
 
     /// Returns whether the program may have changed since the runs.
@@ -295,6 +306,9 @@ impl Build {
 
     /// Returns each option that differs in the other build's test, as in `rate (10 → 100)`.
     pub(super) fn differing_options(&self, other: &Build) -> Vec<String> {
+        if !self.has_known_test() || !other.has_known_test() {
+            return Vec::new();
+        }
         let names: BTreeSet<&String> = self.options.keys().chain(other.options.keys()).collect();
         names
             .into_iter()

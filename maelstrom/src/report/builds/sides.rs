@@ -80,10 +80,14 @@ pub(super) fn of_choice(sides: &[Vec<NamedRun>; 2]) -> Result<Vec<Build>, String
     }
     let names = sides.concat();
     let mut builds = vec![merge(left_side, &names)?, merge(right_side, &names)?];
-    if builds[0].label == builds[1].label {
-        for build in &mut builds {
-            build.label = build.runs[0].time.clone();
+    let labels = match sides.each_ref().map(|side| side_name(side, &names)) {
+        [Some(left), Some(right)] if left != right => {
+            [left, right].map(|name| name.display().to_string())
         }
+        _ => ["left side", "right side"].map(str::to_owned),
+    };
+    for (build, label) in builds.iter_mut().zip(labels) {
+        build.label = label;
     }
     Ok(labeled(builds))
 }
@@ -108,18 +112,17 @@ fn merge(side: &[NamedRun], names: &[NamedRun]) -> Result<Build, String> {
     }
     let mut runs = Vec::from_iter(members.into_iter().flat_map(|(_, build)| build.runs));
     runs.sort_by(|a, b| b.record.started.cmp(&a.record.started));
-    let first = &side[0];
-    let label = if side.iter().all(|named| named.name == first.name) {
-        first.name.display().to_string()
-    } else if let Some(parent) = exclusive_directory(side, names) {
-        parent.display().to_string()
+    Ok(Build::of_runs(&runs))
+}
+
+/// Returns a name that covers all runs of `side`, if there is one.
+fn side_name<'a>(side: &'a [NamedRun], names: &[NamedRun]) -> Option<&'a Path> {
+    let name = &side[0].name;
+    if side.iter().all(|named| named.name == *name) {
+        Some(name)
     } else {
-        runs[0].time.clone()
-    };
-    Ok(Build {
-        label,
-        ..Build::of_runs(&runs)
-    })
+        exclusive_directory(side, names)
+    }
 }
 
 /// Returns the directory of the side's first run, if it holds all runs of `side` and no other run
@@ -136,7 +139,9 @@ fn exclusive_directory<'a>(side: &'a [NamedRun], names: &[NamedRun]) -> Option<&
 /// Returns the reason why the mean of two builds' runs would be meaningless, if there is one.
 fn conflict(a: &Build, b: &Build) -> Option<String> {
     let workloads = [a, b].map(|build| build.record().workload.clone());
-    if workloads[0] != workloads[1] {
+    if a.has_known_test() != b.has_known_test() {
+        Some("only one of them records its test".to_owned())
+    } else if workloads[0] != workloads[1] {
         Some(format!("their workloads are {}", list(workloads)))
     } else if a.bench() != b.bench() {
         let [first, second] = [a, b].map(|build| build.bench().phrase());

@@ -375,7 +375,10 @@ impl BuildComparison {
         }
         caveats.extend(self.caveats_on_single_runs());
         let lacks_bytes = |build: &Build| build.values(&bytes_per_op()).len() < build.run_count();
-        if self.builds.iter().any(lacks_bytes) {
+        if !self.builds.iter().all(Build::has_known_test) {
+            let caveat = "Saved results lack their options, so Eddy cannot tell whether the tests were equal.";
+            caveats.push(caveat.to_owned());
+        } else if self.builds.iter().any(lacks_bytes) {
             caveats.push(MISSING_BYTES_NOTE.to_owned());
         }
         caveats.extend(self.omissions.iter().cloned());
