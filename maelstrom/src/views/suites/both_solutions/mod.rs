@@ -7,6 +7,7 @@
 mod table;
 #[cfg(test)]
 mod tests;
+mod trade_off;
 
 use std::path::Path;
 
@@ -16,7 +17,7 @@ use super::{featured_suite_index, run_count, traffic_command};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
-use crate::table::wrap_text;
+use crate::table::{LINE_WIDTH, wrap_text};
 use crate::views::warnings::warning_lines;
 use crate::views::{describe_conditions, unchecked_recovery_note};
 
@@ -120,7 +121,7 @@ fn solution_name(result: &SuiteResult) -> &'static str {
     }
 }
 
-/// Returns a table for each program, a legend and the outcome. `results` are those of `jobs`.
+/// Returns a legend, a table for each program and the outcome. `results` are those of `jobs`.
 pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
     let rows = Row::all(jobs, results);
     let mut programs: Vec<&str> = Vec::new();
@@ -137,8 +138,8 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
             .filter(|row| row.job.suite.bin == program)
             .collect();
         let title = format!("{program}: {}", program_rows[0].job.spec.workload.summary());
-        let (table, shown_metrics) = table::fit_to_line(&program_rows);
-        sections.push(format!("{}\n\n{}", wrap_text(&title, ""), table.to_text()));
+        let (table, shown_metrics) = table::fit_to_line(&program_rows, LINE_WIDTH);
+        sections.push(format!("{}\n{}", wrap_text(&title, ""), table.to_text()));
         metrics.extend(shown_metrics);
     }
     let explanations = [
@@ -152,9 +153,13 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
         first_remark(results),
         SuiteResult::overload_caveat(results),
     ];
-    sections.push(paragraph(explanations));
-    sections.push(paragraph([Some(outcome(&rows, results)), saving(&rows)]));
-    sections.join("\n")
+    // The legend comes first, so that a screen of 24 lines ends up with the table and the conclusion.
+    sections.insert(0, paragraph(explanations));
+    sections.push(paragraph([
+        Some(outcome(&rows, results)),
+        trade_off::describe(&rows),
+    ]));
+    sections.join("\n").trim_end().to_owned()
 }
 
 fn paragraph(lines: impl IntoIterator<Item = Option<String>>) -> String {
@@ -295,34 +300,10 @@ fn success(rows: &[Row<'_>]) -> String {
     match harder.len() {
         0 => format!("Both solutions solved {solved_parts}."),
         count => format!(
-            "Both solutions solved {solved_parts}, and the hardened one also solved {}.",
+            "Both solutions solved {solved_parts}, and the hardened one also {}.",
             counted(count, "harder test")
         ),
     }
-}
-
-/// Compares the cost of the solutions in the first part that limits it.
-fn saving(rows: &[Row<'_>]) -> Option<String> {
-    let row = rows
-        .iter()
-        .find(|row| row.hardened.suite.limits.contains_key(&Metric::MsgsPerOp))?;
-    if !row.results().all(SuiteResult::is_passing) {
-        return None;
-    }
-    let one_file = row.one_file?.worst(&Metric::MsgsPerOp)?;
-    let hardened = row.hardened.worst(&Metric::MsgsPerOp)?;
-    let (cheaper, ratio) = if hardened < one_file {
-        ("hardened", hardened / one_file)
-    } else {
-        ("one-file", one_file / hardened)
-    };
-    let percent = (100.0 * (1.0 - ratio)).round();
-    (percent >= 1.0).then(|| {
-        format!(
-            "In {}, the {cheaper} solution sent {percent}% fewer messages per request.",
-            row.hardened.suite.short_name()
-        )
-    })
 }
 
 /// Returns what `-v` adds: every result with its goals and notes, and the conditions of each suite.

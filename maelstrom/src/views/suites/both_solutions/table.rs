@@ -4,12 +4,12 @@ use eddy_harness::text::counted;
 
 use super::{Row, SuiteStatus, solution_name};
 use crate::results::{Metric, SuiteResult, format_bound, format_metric_or_dash};
-use crate::table::{LINE_WIDTH, Table};
+use crate::table::Table;
 use crate::views::describe_network;
 use crate::views::suites::{abort_cause, add_notes};
 
-/// Returns the table with as many metrics as fit on a line, and those metrics.
-pub(super) fn fit_to_line(rows: &[&Row<'_>]) -> (Table, Vec<Metric>) {
+/// Returns the table with as many metrics as fit into `width` columns, and those metrics.
+pub(super) fn fit_to_line(rows: &[&Row<'_>], width: usize) -> (Table, Vec<Metric>) {
     let suites = || rows.iter().map(|row| &row.hardened.suite);
     let mut metrics = vec![Metric::MsgsPerOp];
     let mut wanted: Vec<&Metric> = suites()
@@ -24,8 +24,10 @@ pub(super) fn fit_to_line(rows: &[&Row<'_>]) -> (Table, Vec<Metric>) {
         }
     }
     loop {
-        let table = Layout::new(rows, &metrics).table();
-        if table.width() <= LINE_WIDTH || metrics.len() == 1 {
+        let mut layout = Layout::new(rows, &metrics);
+        layout.is_compact = layout.table().width() > width;
+        let table = layout.table();
+        if table.width() <= width || metrics.len() == 1 {
             return (table, metrics);
         }
         metrics.pop();
@@ -36,6 +38,8 @@ struct Layout<'a> {
     rows: &'a [&'a Row<'a>],
     metrics: &'a [Metric],
     has_one_file_columns: bool,
+    /// Whether to leave out the gap and the results, which the notes and the conclusion repeat.
+    is_compact: bool,
 }
 
 impl<'a> Layout<'a> {
@@ -44,6 +48,7 @@ impl<'a> Layout<'a> {
             rows,
             metrics,
             has_one_file_columns: rows.iter().any(|row| row.one_file.is_some()),
+            is_compact: false,
         }
     }
 
@@ -96,11 +101,13 @@ impl<'a> Layout<'a> {
         let mut cells = vec![label];
         if self.has_one_file_columns {
             cells.extend(one_file);
-            // An empty column sets the solutions apart.
-            cells.push(String::new());
+            if !self.is_compact {
+                // An empty column sets the solutions apart.
+                cells.push(String::new());
+            }
         }
         cells.extend(hardened);
-        cells.push(status.to_owned());
+        cells.push(if self.is_compact { "" } else { status }.to_owned());
         cells
     }
 

@@ -4,7 +4,7 @@ use expect_test::expect;
 
 use super::*;
 use crate::Workbench;
-use crate::results::MachineLoad;
+use crate::results::{MachineLoad, bytes_per_op};
 use crate::scheduler::{RunPreferences, Task};
 use crate::suite::Suite;
 use crate::table::LINE_WIDTH;
@@ -90,7 +90,13 @@ fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
         values.push((key, target));
     }
     values.extend(msgs_per_op.map(|value| ("msgs_per_op", value)));
-    SuiteResult::example(&suite.name, &[&values]).runs.remove(0)
+    let mut run = SuiteResult::example(&suite.name, &[&values]).runs.remove(0);
+    run.metrics
+        .as_mut()
+        .unwrap()
+        .values
+        .insert(bytes_per_op(), 123.0);
+    run
 }
 
 fn passing_result(job: &Job) -> SuiteResult {
@@ -155,8 +161,11 @@ fn solutions_are_side_by_side_with_the_limits() {
     example.set_cost("one-file broadcast-3d", 1.25);
     example.set_cost("broadcast-3d", 1.0);
     expect![[r#"
-        broadcast: values sent to one node must become readable at all nodes
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read, or – if that depends on a fault's length.
+        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
 
+        broadcast: values sent to one node must become readable at all nodes
         in simulation                 one file                    hardened
         test                           msgs/op  median     max     msgs/op  median     max  result
         3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
@@ -171,13 +180,9 @@ fn solutions_are_side_by_side_with_the_limits() {
         broadcast-partition                                           2.00       –       –  solved
         broadcast-partition-frugal                                    2.00       –       –  solved
 
-        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, or – if that depends on a fault's length.
-        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
-
-        Both solutions solved all 5 parts, and the hardened one also solved 3 harder tests.
-        In 3d, the hardened solution sent 20% fewer messages per request.
-
+        Both solutions solved all 5 parts, and the hardened one also 3 harder tests.
+        In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a median latency of
+        400 ms (400). It is built to keep serving after a crash.
         JSON:      store/suites/20270102T072724.364+0000.json
         More:      add -v (with make, ARGS=-v) for our own goals and more metrics
         Read:      challenges/broadcast/src/simple.rs and challenges/broadcast/README.md
@@ -195,8 +200,11 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
     skipped.runs.clear();
     skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
     expect![[r#"
-        broadcast: values sent to one node must become readable at all nodes
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read, or – if that depends on a fault's length.
+        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
 
+        broadcast: values sent to one node must become readable at all nodes
         in simulation                 one file                    hardened
         test                           msgs/op  median     max     msgs/op  median     max  result
         3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
@@ -217,15 +225,10 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
             Maelstrom has no kill
         broadcast-partition-frugal                                    2.00       –       –  solved
 
-        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, or – if that depends on a fault's length.
-        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
-
         Solved 10 of 13 tests.
         skipped: hardened broadcast-partition.
         MISSED GOAL: hardened broadcast-3d.
-        NOT SOLVED: one-file broadcast-3e.
-    "#]].assert_eq(&to_text(&example.jobs, &example.results));
+        NOT SOLVED: one-file broadcast-3e."#]].assert_eq(&to_text(&example.jobs, &example.results));
 }
 
 #[test]
@@ -234,20 +237,19 @@ fn goal_that_is_missed_in_real_time_is_shown_and_fails_nothing() {
     example.set_cost("one-file broadcast-3d", 1.2);
     example.set_cost("broadcast-3d", 1.5);
     expect![[r#"
-        broadcast: values sent to one node must become readable at all nodes
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read.
 
+        broadcast: values sent to one node must become readable at all nodes
         on Maelstrom                  one file                   hardened
         test                           msgs/op  median    max     msgs/op  median    max  result
         3d  25 nodes, 100 ms per hop      1.20     400    600        1.50     400    600  solved
             Fly.io's limit                ≤ 30   ≤ 400  ≤ 600        ≤ 30   ≤ 400  ≤ 600
             hardened: msgs/op is 1.50, above our goal of 1.1 (goals count only in simulation)
 
-        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read.
-
         Both solutions solved broadcast-3d.
-        In 3d, the one-file solution sent 20% fewer messages per request.
-    "#]]
+        In 3d, hardened sent 1.50 msgs/op (one file: 1.20) and 123 bytes/op (123), at a median latency of
+        400 ms (400). It is built to keep serving after a crash."#]]
     .assert_eq(&to_text(&example.jobs, &example.results));
 }
 
@@ -261,4 +263,13 @@ fn error_that_aborts_every_suite_is_shown_once() {
     let text = example.text();
     assert_eq!(text.matches("exited early").count(), 1, "{text}");
     assert!(text.contains("Solved 0 of 13 tests."), "{text}");
+}
+
+#[test]
+fn broadcast_keeps_every_metric_in_80_columns() {
+    let example = Example::new("broadcast", Bench::Simulated);
+    let rows = Row::all(&example.jobs, &example.results);
+    let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), 80);
+    assert_eq!(metrics, Metric::MAIN);
+    assert!(table.width() <= 80);
 }
