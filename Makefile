@@ -187,7 +187,8 @@ manual: ## Regenerates the tables of commands, faults, limits and warnings in do
 	UPDATE_EXPECT=1 $(TESTS) workbench -- manual::
 
 .PHONY: frontier
-frontier: ## Measures the variants of broadcast and draws the plot
+frontier: ## Measures the variants of broadcast and regenerates their curves
+	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::all_factors
 	$(CARGO) run --release --locked -p glomers-book --example frontier
 
 .PHONY: scale

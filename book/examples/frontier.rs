@@ -1,11 +1,8 @@
-//! Measures the broadcast strategies in simulation, and plots the trade-off between message count and latency.
+//! Measures the broadcast strategies in simulation, also under partitions and on other networks.
 //!
-//! `make frontier` prints the metrics that broadcast's DESIGN.md summarizes, and draws that page's
-//! `pictures/frontier.svg`. This program is in the book's package, so that broadcast's tests do not compile the drawing
-//! code.
+//! `make frontier` prints these tables, which broadcast's DESIGN.md summarizes.
 
 use std::io::{self, Write, stdout};
-use std::path::Path;
 
 use broadcast::{Broadcast, Variant, Windows};
 use eddy_harness::check::Verdict;
@@ -15,37 +12,19 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
-use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use glomers::{Context, IntoNode};
 
 /// The number of seeds per measurement. The tables show the worst value over all seeds.
 const SEED_COUNT: u64 = 5;
 
-/// Third-party solutions to Fly.io's challenges 3d and 3e. Each entry has a name, the messages per operation, and the
-/// maximum latency in ms. The numbers are those that the authors report.
-const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
-    ("star, a message per value", 12.0, 390.0),
-    ("origin to all, repeated by a backup", 14.7, 102.0),
-    ("star, 500 ms batches (teivah)", 1.92, 1087.0),
-    ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
-];
-
-/// The limits that the challenges set. Each entry has the challenge's name, its limit on messages per operation, and
-/// its limit on the maximum latency in ms.
-const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
-
 fn main() -> io::Result<()> {
     let mut out = stdout();
-    let mut points: Vec<Point> = PUBLISHED_SOLUTIONS
-        .map(|(name, msgs_per_op, max_ms)| point(name, Kind::Published, msgs_per_op, max_ms))
-        .into();
     writeln!(
         out,
         "| strategy | msgs/op | median ms | max ms | with partitions |"
     )?;
     writeln!(out, "|---|---|---|---|---|")?;
-    let mut add_row = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
-        points.push(point(name, kind, metrics.msgs_per_op, metrics.max_ms));
+    let mut add_row = |name: &'static str, metrics: Metrics, partitioned: Metrics| {
         writeln!(
             out,
             "| {name} | {:.2} | {:.0} | {:.0} | {} |",
@@ -67,11 +46,11 @@ fn main() -> io::Result<()> {
     for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
-        add_row(name, Kind::Step, fault_free, partitioned)?;
+        add_row(name, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) =
         measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
-    add_row("simple", Kind::Solution, fault_free, partitioned)?;
+    add_row("simple", fault_free, partitioned)?;
     // `Windows` limits how long a node may delay values in order to batch them.
     let batching_presets = [
         ("frugal", Windows::frugal()),
@@ -81,11 +60,8 @@ fn main() -> io::Result<()> {
     for (name, windows) in batching_presets {
         let (fault_free, partitioned) =
             measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
-        add_row(name, Kind::Solution, fault_free, partitioned)?;
+        add_row(name, fault_free, partitioned)?;
     }
-    let path =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/pictures/frontier.svg");
-    std::fs::write(path, chart(points).to_svg())?;
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;
     writeln!(out, "|---|---|---|---|---|")?;
@@ -104,33 +80,6 @@ fn main() -> io::Result<()> {
         )?;
     }
     Ok(())
-}
-
-fn point(name: &str, kind: Kind, msgs_per_op: f64, max_ms: f64) -> Point {
-    Point {
-        name: name.to_owned(),
-        kind,
-        is_correct: true,
-        msgs_per_op: Span::at(msgs_per_op),
-        latencies: vec![Span::at(max_ms)],
-    }
-}
-
-fn chart(points: Vec<Point>) -> Frontier {
-    let limit = |(challenge, msgs_per_op, max_ms)| Limit {
-        name: format!("Fly.io's limit, {challenge}"),
-        msgs_per_op,
-        latencies: vec![max_ms],
-    };
-    Frontier {
-        title: "Our broadcast strategies and published solutions".to_owned(),
-        subtitle: format!(
-            "Ours: the worst of {SEED_COUNT} simulated runs of challenge 3d. Others: as their authors report."
-        ),
-        panels: vec!["maximum latency (ms)".to_owned()],
-        points,
-        limits: LIMITS.map(limit).into(),
-    }
 }
 
 /// The combined results of several runs. The messages per operation and the latencies are the worst values of any run.

@@ -2,9 +2,10 @@
 //! other crates should not use them.
 
 pub use crate::report::write;
-pub use crate::results::{Reference, ReferenceRun};
+pub use crate::results::{Reference, ReferenceRun, ScaledReference};
 pub use crate::scheduler::{reference_run, reference_seeds};
-pub use eddy_harness::host::{Command, ProcessHost};
+pub use crate::views::tuning::broadcast_lesson_chart;
+pub use eddy_harness::host::{Command, ProcessHost, TimerScale};
 pub use eddy_harness::net::{MessageLog, Recording};
 pub use eddy_harness::observer::NoopObserver;
 pub use eddy_harness::phases::{Outcome, Plan, run};

@@ -1,4 +1,4 @@
-//! The options that `eddy suite`, `eddy scorecard` and `eddy rank` share.
+//! The options that `eddy suite`, `eddy scorecard`, `eddy tune` and `eddy rank` share.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

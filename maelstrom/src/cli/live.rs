@@ -227,6 +227,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "swarm",
         "crashes",
         "preempt",
+        "timer_scale",
         "require_failover",
         "shrunk",
         "vary",
@@ -277,6 +278,9 @@ fn reject_unsupported_options(
     }
     if config.require_failover {
         return Err("--require-failover is an option of eddy test, not of eddy live");
+    }
+    if config.timer_scale.is_some() {
+        return Err("--timer-scale is an option of eddy test, not of eddy live");
     }
     if config.preempt {
         return Err("--preempt is an option of eddy test, not of eddy live");

@@ -19,6 +19,7 @@ mod serve;
 mod suite;
 mod test;
 mod traffic;
+mod tune;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -43,7 +44,7 @@ const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
     ),
     (
         "Measure and compare",
-        &["suite", "rank", "traffic", "compare"],
+        &["suite", "tune", "rank", "traffic", "compare"],
     ),
     (
         "Look into runs",
@@ -61,7 +62,7 @@ const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
     name = "eddy",
     version = crate::VERSION,
     about = "A Maelstrom-compatible test harness for distributed systems",
-    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nThe --help of test, suite, scorecard and check lists their exit codes."
+    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nThe --help of test, suite, scorecard, tune and check lists their exit codes."
 )]
 struct Cli {
     #[command(subcommand)]
@@ -80,6 +81,8 @@ enum Command {
     Suite(suite::SuiteOptions),
     /// Tests the programs in a directory on challenges 1 to 6c, and lists the solved challenges
     Scorecard(scorecard::ScorecardOptions),
+    /// Finds the timers with which your program meets the limits, without an edit
+    Tune(tune::TuneOptions),
     /// Ranks your program and our lesson's solutions by messages and latency, and draws a chart
     Rank(rank::RankOptions),
     /// Breaks down the messages of a stored run, and suggests what to improve next
@@ -198,6 +201,9 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
         Command::Scorecard(options) => workbench.in_session(&Session::new(), |workbench| {
             scorecard::run(&options, workbench)
         }),
+        Command::Tune(options) => {
+            workbench.in_session(&Session::new(), |workbench| tune::run(&options, workbench))
+        }
         Command::Rank(options) => {
             workbench.in_session(&Session::new(), |workbench| rank::run(&options, workbench))
         }

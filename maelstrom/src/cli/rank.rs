@@ -30,6 +30,7 @@ Examples:
   eddy rank broadcast                      the steps of our lesson
   eddy rank broadcast --bin ./my-node      and your program among them
   eddy rank kafka --bin ./old --bin ./new --svg kafka.svg
+  eddy rank 3d --bin './node --fanout 2' --bin './node --fanout 5'
   eddy rank broadcast --bin ./my-node --bench maelstrom
 
 Without --seeds, each program runs once in real time, or in simulation with the seeds of the shipped results.";
@@ -40,7 +41,7 @@ pub(super) struct RankOptions {
     /// One of Maelstrom's workloads other than echo and unique-ids, or a test such as 3d or lin-kv-partition
     challenge: String,
 
-    /// Your program; may be repeated
+    /// Your program, or in quotes a program with its own arguments; may be repeated
     #[arg(long, value_name = "FILE")]
     bin: Vec<PathBuf>,
 
@@ -68,13 +69,13 @@ pub(super) struct RankOptions {
     #[arg(long)]
     json: bool,
 
-    /// Arguments for your programs
+    /// Arguments for all your programs
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     args: Vec<String>,
 }
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
-    let suites = Reference::ranked_suites(&options.challenge).map_err(usage_error)?;
+    let suites = Reference::ranked_suites(&options.challenge, "ranking").map_err(usage_error)?;
     // There can be several suites, such as challenges 3d and 3e. They all run the same test, so running one is enough.
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
@@ -180,6 +181,16 @@ fn choose_seed_count(options: &RankOptions, reference: &Reference) -> Result<u64
     }
 }
 
+/// Splits a value of `--bin` into a program and its arguments, unless the whole value is a path.
+fn split_command(bin: &Path) -> (PathBuf, Vec<String>) {
+    match bin.to_str().and_then(shlex::split).as_deref() {
+        Some([program, args @ ..]) if !bin.exists() && Path::new(program).is_file() => {
+            (program.into(), args.to_vec())
+        }
+        _ => (bin.to_owned(), Vec::new()),
+    }
+}
+
 /// Returns one task for each of the user's programs. With `--measure`, appends one task for each step of the lesson. A
 /// task pairs a test suite with the program to test.
 fn build_tasks(
@@ -214,7 +225,11 @@ fn build_tasks(
     let mut tasks = options
         .bin
         .iter()
-        .map(|bin| build_task(bin, &options.args, bin.display().to_string()))
+        .map(|bin| {
+            let (program, mut args) = split_command(bin);
+            args.extend_from_slice(&options.args);
+            build_task(&program, &args, bin.display().to_string())
+        })
         .collect::<Result<Vec<Task>>>()?;
     if options.measure {
         let directory = match &options.bin_dir {

@@ -23,12 +23,12 @@ use crate::exit::suite_exit_code;
 use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::{Bench, SuiteResult};
-use crate::scheduler::{HarnessChoice, Purpose, RunPreferences, Storage, Task};
+use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Storage, Task};
 use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
 use crate::table::wrap_text;
 use crate::views::suites::both_solutions;
-use crate::views::{json, junit, suites};
+use crate::views::{json, junit, suites, tune_command};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -183,12 +183,12 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         &start_time,
         &junit::suite_cases(&results),
     )?;
-    print_links(options, &results, &json_path);
+    print_links(options, &harness.jobs, &results, &json_path);
     Ok(suite_exit_code(&results))
 }
 
 /// Prints where to find the details of the results.
-fn print_links(options: &SuiteOptions, results: &[SuiteResult], json_path: &Path) {
+fn print_links(options: &SuiteOptions, jobs: &[Job], results: &[SuiteResult], json_path: &Path) {
     if options.both_solutions {
         print(&both_solutions::links(results, json_path, options.verbose));
         return;
@@ -197,6 +197,14 @@ fn print_links(options: &SuiteOptions, results: &[SuiteResult], json_path: &Path
         print(&format!("\n{note}\n"));
     }
     print(&suites::links(results, json_path, options.file.is_none()));
+    if options.file.is_none()
+        && let Some(command) = results
+            .iter()
+            .zip(jobs)
+            .find_map(|(result, job)| tune_command(result, &job.spec.config))
+    {
+        print(&format!("Next:   {command}"));
+    }
 }
 
 /// Runs the suites and prints a table of the results. If any suite uses Maelstrom, each row is printed as soon as its

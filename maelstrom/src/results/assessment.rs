@@ -77,6 +77,10 @@ impl Assessment {
             let reason = "No partition dropped a message, so more seeds are needed";
             return Assessment::Inconclusive(reason.to_owned());
         }
+        if suite.has_scaled_timers {
+            let reason = "Every run passed, but with scaled timers. Only a run without --timer-scale counts.";
+            return Assessment::Inconclusive(reason.to_owned());
+        }
         Assessment::Solved
     }
 

@@ -10,6 +10,7 @@
 mod assessment;
 mod bench;
 mod bytes;
+mod curve;
 mod evidence;
 mod handler_problems;
 mod load;
@@ -24,6 +25,7 @@ mod targets;
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
+pub use curve::ScaledReference;
 pub use eddy_harness::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};

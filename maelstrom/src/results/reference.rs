@@ -60,9 +60,14 @@ impl Reference {
                 .expect("reference.json is generated from this type")
         });
         ALL.iter()
-            .filter(|reference| reference.challenges.iter().any(|name| suite.has_name(name)))
+            .filter(|reference| reference.belongs_to(suite))
             .cloned()
             .collect()
+    }
+
+    /// Returns whether these are results of the test that `suite` runs.
+    pub(crate) fn belongs_to(&self, suite: &Suite) -> bool {
+        self.challenges.iter().any(|name| suite.has_name(name))
     }
 
     /// Returns the title and the first `seed_count` runs of our one-file and hardened solutions, if `suite` is a
@@ -89,15 +94,15 @@ impl Reference {
     }
 
     /// Returns the suites that make up a ranking: the suite that `name` selects, and any other suite that runs the same
-    /// test. For example, the name `3d` yields both 3d and 3e.
-    pub(crate) fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
+    /// test. For example, the name `3d` yields both 3d and 3e. An error calls the result `product`.
+    pub(crate) fn ranked_suites(name: &str, product: &str) -> Result<Vec<Suite>> {
         let mut rankable_suites = Suite::named("all")?;
         // A ranking needs steps besides our two solutions.
         rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 2);
         let Ok(group) = Suite::select(rankable_suites.clone(), name) else {
             let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
             bail!(
-                "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
+                "there is no {product} for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
                  other test",
                 known_names.join(", ")
             );

@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
-use eddy_harness::host::{Hang, Interrupted};
+use eddy_harness::host::{Hang, Interrupted, TooManyMessages};
 use eddy_harness::nemesis::count_aimed_crashes;
-use eddy_harness::phases::Recovery;
+use eddy_harness::phases::{Recovery, Storm};
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
 use eddy_supervised_host::CannotSimulate;
@@ -96,6 +96,8 @@ pub struct RunResult {
     pub recovery_observation: RecoveryObservation,
     /// Whether the run aborted because a node was alive but did not respond, as in an endless loop.
     pub has_hung: bool,
+    /// Whether the run aborted because the nodes sent too many messages.
+    pub has_flooded: bool,
     /// The command that replays the run.
     pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
@@ -157,6 +159,7 @@ impl RunResult {
         RunResult {
             breach: error.downcast_ref().cloned(),
             has_hung: error.is::<Hang>(),
+            has_flooded: error.is::<Storm>() || error.is::<TooManyMessages>(),
             ..RunResult::aborted(format!("{error:#}"))
         }
     }
@@ -289,6 +292,11 @@ impl RunResult {
     /// Returns what the run says about the program.
     pub fn conclusion(&self) -> Conclusion {
         self.ending().conclusion()
+    }
+
+    /// Returns whether the nodes sent too many messages, during the history or after it.
+    pub fn has_storm(&self) -> bool {
+        self.has_flooded || self.warning(WarningKind::Storm).is_some()
     }
 
     /// Returns whether the run revealed a bug.

@@ -80,6 +80,14 @@ impl SuiteResult {
         }
     }
 
+    /// Returns the same runs as a result of `suite`, which has the same test but its own targets.
+    pub fn for_suite(&self, suite: &Suite) -> SuiteResult {
+        SuiteResult {
+            suite: suite.clone(),
+            ..self.clone()
+        }
+    }
+
     /// Assesses whether the runs show that the program solves the suite's challenge.
     pub fn assessment(&self) -> Assessment {
         match Assessment::from_runs(&self.suite, &self.runs) {

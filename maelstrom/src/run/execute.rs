@@ -13,6 +13,7 @@ use eddy_harness::phases::{self, Outcome, Plan, Progress};
 use eddy_harness::progress::print_above;
 use eddy_supervised_host::SupervisedHost;
 
+use super::ScaledHost;
 use crate::check::{Results, check};
 use crate::history::History;
 use crate::results::{Bench, RunResult, SuiteResult, is_fatal_to_all_runs};
@@ -132,7 +133,10 @@ impl RunPlan<'_> {
 
     /// Returns the host that runs the nodes in virtual time. The host writes the nodes' logs to `log_dir`, if it is
     /// given.
-    pub(super) fn supervised_host(&self, log_dir: Option<&Path>) -> Result<SupervisedHost> {
+    pub(super) fn supervised_host(
+        &self,
+        log_dir: Option<&Path>,
+    ) -> Result<ScaledHost<SupervisedHost>> {
         let config = &self.test.config;
         let seed = config
             .shrunk
@@ -146,13 +150,16 @@ impl RunPlan<'_> {
             seed,
         )
         .map_err(|error| self.test.explain_file_limit(error))?;
-        Ok(host
+        let scale = config.timer_scale();
+        let inner = host
             .preempt(config.preempt)
-            .limit_messages(self.test.message_limit))
+            .limit_messages(self.test.message_limit)
+            .scaled_by(scale);
+        Ok(ScaledHost { inner, scale })
     }
 
     /// Returns the host that runs the nodes in real time.
-    pub(super) fn process_host(&self, log_dir: &Path) -> Result<ProcessHost> {
+    pub(super) fn process_host(&self, log_dir: &Path) -> Result<ScaledHost<ProcessHost>> {
         let host = ProcessHost::of_build(
             self.test.program()?.build.clone(),
             self.test.session.cancellation.clone(),
@@ -160,7 +167,10 @@ impl RunPlan<'_> {
             log_dir,
         )
         .map_err(|error| self.test.explain_file_limit(error))?;
-        Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
+        Ok(ScaledHost {
+            inner: host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING),
+            scale: self.test.config.timer_scale(),
+        })
     }
 }
 
@@ -226,9 +236,10 @@ impl<'a> Execution<'a> {
                 {
                     program.finish_start();
                 }
+                let real_time_scale = self.is_real_time.then(|| test.config.timer_scale());
                 test.monitor
                     .status()
-                    .reach(position, self.is_real_time, repeating_message);
+                    .reach(position, real_time_scale, repeating_message);
             }
             // The history is complete, and the recovery check takes long.
             Progress::Waiting(history, warnings) => {

@@ -14,6 +14,7 @@ mod real_time_check;
 mod recorder;
 mod replay;
 mod result;
+mod scaled_host;
 mod shown;
 pub mod shrink;
 mod summary;
@@ -33,5 +34,6 @@ pub use result::{
     result_from_error, result_from_in_memory_run, run_and_store, run_in_memory,
     run_in_memory_with_replay, store_run,
 };
+pub use scaled_host::ScaledHost;
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, LastLine, verdict_lines};

@@ -435,12 +435,12 @@ fn run_cluster(
     };
     let mut host: Box<dyn Host> = if config.is_simulated() {
         let host = run_plan.supervised_host(Some(&log_dir))?;
-        Box::new(host.echo_stderr(config.log_stderr))
+        Box::new(host.map(|host| host.echo_stderr(config.log_stderr)))
     } else {
         let mut host = run_plan.process_host(&log_dir)?;
         if let Some(session) = session {
-            host = host.watch_states(true);
-            let waker = host.waker()?;
+            host = host.map(|host| host.watch_states(true));
+            let waker = host.inner.waker()?;
             session
                 .live
                 .attach_run(directory.path(), move || waker.wake());
@@ -448,7 +448,7 @@ fn run_cluster(
             runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
             runner_plan.steering = Some(Box::new(session.commands));
         }
-        Box::new(host.echo_stderr(config.log_stderr))
+        Box::new(host.map(|host| host.echo_stderr(config.log_stderr)))
     };
     let outcome = run_plan.execute(runner_plan, &mut *host, recorder);
     host.suspend();

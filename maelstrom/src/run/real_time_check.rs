@@ -137,6 +137,7 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     };
     if config.swarm
         || config.preempt
+        || config.scales_timers()
         || config.require_failover
         || config.shrunk.is_some()
         || spec.config.faults().iter().any(is_simulated_only)

@@ -1,5 +1,7 @@
 //! Estimates how many runs fit on the machine at once.
 
+use std::time::Duration;
+
 use super::{Job, Purpose};
 use crate::results::Bench;
 use crate::seed::Seed;
@@ -24,6 +26,29 @@ const NODES_PER_CORE: usize = 100;
 /// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
 /// permits.
 const NODES_MAX: usize = 1500;
+
+/// The time that a run takes beyond its time limit, mostly for the quiet period before the final reads.
+const TIME_AFTER_LOAD: Duration = Duration::from_secs(12);
+
+/// Estimates how many seconds Eddy needs for `jobs` in real time, with at most `runs_max` runs at once.
+pub(super) fn real_time_seconds(jobs: &[Job], cores: usize, runs_max: Option<u64>) -> f64 {
+    let share_min = runs_max.map_or(0.0, |count| 1.0 / count as f64);
+    let mut longest_run: f64 = 0.0;
+    let mut machine_time = 0.0;
+    for job in jobs {
+        let length = job.spec.settings.time_limit + TIME_AFTER_LOAD;
+        let seconds = job
+            .spec
+            .config
+            .timer_scale()
+            .to_node_time(length)
+            .as_secs_f64();
+        let share = estimate_needed_cores(job, Seed(0), cores) / cores as f64;
+        longest_run = longest_run.max(seconds);
+        machine_time += seconds * share.clamp(share_min, 1.0) * job.seeds.count() as f64;
+    }
+    longest_run.max(machine_time)
+}
 
 /// Returns the maximum number of nodes that may run concurrently.
 pub(super) fn nodes_max(cores: usize) -> usize {
@@ -64,7 +89,8 @@ fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
         (_, Bench::Eddy) => {
             let settings = job.test_for_seed(seed).settings;
             let nodes = settings.nodes.len() as f64;
-            let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
+            let real_rate = settings.rate * job.spec.config.timer_scale().factor();
+            let work = real_rate * (1.0 + WORK_PER_NODE * nodes);
             // Reserve enough cores per node to keep the total number of nodes within `nodes_max`.
             let cores_by_node_limit = cores as f64 * nodes / nodes_max(cores) as f64;
             (work / OPERATIONS_PER_CORE)

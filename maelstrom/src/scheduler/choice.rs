@@ -315,6 +315,10 @@ fn announce_maelstrom(maelstrom: &Maelstrom, tasks: &[Task]) -> String {
 /// Finds Maelstrom, and checks that the external tools for the tasks' workloads are installed. If anything is missing,
 /// the error explains how to install it.
 fn require_maelstrom(tasks: &[Task]) -> Result<Maelstrom> {
+    // Installing Maelstrom would not help with this option.
+    if tasks.iter().any(|task| task.config.timer_scale.is_some()) {
+        bail!("Maelstrom has no --timer-scale: use --bench simulated or --bench eddy");
+    }
     let maelstrom = Maelstrom::find()?.with_context(|| {
         format!(
             "there is no Maelstrom: none is installed here, and none is on the PATH. {}",

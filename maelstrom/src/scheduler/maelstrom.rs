@@ -46,7 +46,7 @@ use crate::stored::{
 };
 
 pub(super) use data_dir::DataDir;
-pub(super) use estimate::Estimate;
+pub(super) use estimate::{Estimate, format_roughly};
 pub(super) use faults::{is_installed_fault, is_released_fault};
 pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
 
@@ -353,6 +353,7 @@ pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
         ("--label", options.label.is_some()),
         ("--schedule", options.schedule.is_some()),
         ("--init-timeout", options.init_timeout.is_some()),
+        ("--timer-scale", options.timer_scale.is_some()),
         ("--lww-kv", options.lww_kv.as_deref() == Some("merging")),
         ("--deny-warnings", options.deny_warnings),
     ];

@@ -10,12 +10,13 @@
 
 use std::path::Path;
 
-use eddy_harness::host::{NodeFactory, SimulatedHost};
+use eddy_harness::host::{NodeFactory, SimulatedHost, TimerScale};
 use glomers::{Context, IntoNode};
 
 use super::{Job, Task};
 use crate::Workbench;
 use crate::results::{Metrics, ReferenceRun, RunResult};
+use crate::run::ScaledHost;
 use crate::seed::Seed;
 use crate::simulation::Run;
 use crate::spec::RunPlan;
@@ -42,7 +43,7 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
     default_job(challenge).seeds().map(|seed| seed.0).collect()
 }
 
-/// Simulates a built-in suite.
+/// Simulates a built-in suite, with the nodes' timers scaled by `scale`.
 ///
 /// The nodes are created by `make_node` and run inside this process, not as separate binaries. The result of simulating
 /// a separate binary can depend on the compiler, the C library and the operating system, but this result does not.
@@ -53,16 +54,18 @@ pub fn reference_seeds(challenge: &str) -> Vec<u64> {
 pub fn reference_run<M: IntoNode + 'static>(
     challenge: &str,
     seed: u64,
+    scale: TimerScale,
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> ReferenceRun {
     let spec = default_job(challenge).spec;
     let run_plan = RunPlan::new(&spec, Seed(seed)).expect("the official options fit together");
-    let host = SimulatedHost::new(
+    let inner = SimulatedHost::new(
         NodeFactory::new(make_node),
         &spec.settings.nodes,
         Seed(seed),
     )
     .expect("a runtime without I/O can be built");
+    let host = ScaledHost { inner, scale };
     let run = Run::perform(run_plan.runner_plan(), host, run_plan.summary());
     assert!(run.failure().is_none(), "{:?}", run.failure());
     ReferenceRun::from_result(

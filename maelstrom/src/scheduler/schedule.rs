@@ -19,9 +19,9 @@ use eddy_harness::progress::print_above;
 use eddy_harness::text::counted;
 
 use super::board::{Board, RunKey};
-use super::capacity::{Demand, nodes_max};
+use super::capacity::{Demand, nodes_max, real_time_seconds};
 use super::early_failure::other_failure_line;
-use super::maelstrom::Estimate;
+use super::maelstrom::{Estimate, format_roughly};
 use super::overload::LoadGauge;
 use super::series::Series;
 use super::worker::Workers;
@@ -50,6 +50,22 @@ impl HarnessChoice {
             "run",
         );
         (!jobs.is_empty()).then(|| format!("That takes {} for {runs}.", Estimate::total(&jobs)))
+    }
+
+    /// Estimates how long jobs that share one harness will take, as in `about 2 min`. Returns `None`
+    /// for a simulation, whose speed depends on the program.
+    pub fn real_time_duration(&self) -> Option<String> {
+        match self.jobs.first()?.bench {
+            Bench::Simulated => None,
+            Bench::Maelstrom => Some(Estimate::total(&Vec::from_iter(&self.jobs))),
+            Bench::Eddy => {
+                let cores = thread::available_parallelism().map_or(1, usize::from);
+                let runs_max = self.preferences.max_concurrent_runs;
+                Some(format_roughly(real_time_seconds(
+                    &self.jobs, cores, runs_max,
+                )))
+            }
+        }
     }
 
     /// Performs all runs, and returns one result per job, in job order. After a cancellation, the results contain only

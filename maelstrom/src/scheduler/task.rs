@@ -64,6 +64,8 @@ impl Task {
         if overrides.adds_faults_to(&self.config) {
             self.suite.lift_performance_targets();
         }
+        // A swarm only looks for bugs, and never claims to solve anything.
+        self.suite.has_scaled_timers |= overrides.scales_timers() && !overrides.swarm;
         self.suite.args.extend_from_slice(&overrides.node_args);
         // A suite's node count would hide the names on Eddy, and add to them on Maelstrom.
         if overrides.nodes.is_some() || overrides.nodes_file.is_some() || !overrides.node.is_empty()

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use eddy_harness::host::TimerScale;
 use eddy_harness::observer::Position;
 use eddy_harness::store::RunRecord;
 
@@ -30,8 +31,9 @@ pub struct Status {
     pub step: Option<&'static str>,
     /// The position of the run, or that of the step's replay.
     position: Option<Position>,
-    /// When a real-time run reported its position. An idle cluster causes no further reports.
-    reported_at: Option<Instant>,
+    /// When a real-time run reported its position, and how fast its time passes. An idle
+    /// cluster causes no further reports.
+    reported_at: Option<(Instant, TimerScale)>,
     /// The sender, the receiver, the rate and the body of a message that dominates the latest traffic of the run.
     repetition: Option<String>,
     sampled_at: Option<Instant>,
@@ -92,15 +94,16 @@ impl Monitor {
 
 impl Status {
     /// Records how far the run or its replay has come. `repeating_message` is slow, and is called once a second.
+    /// `real_time_scale` is `None` in a simulation.
     pub fn reach(
         &mut self,
         position: Position,
-        is_real_time: bool,
+        real_time_scale: Option<TimerScale>,
         repeating_message: &dyn Fn() -> Option<String>,
     ) {
         let now = Instant::now();
         self.position = Some(position);
-        self.reported_at = is_real_time.then_some(now);
+        self.reported_at = real_time_scale.map(|scale| (now, scale));
         if self.step.is_some() {
             return;
         }
@@ -127,7 +130,9 @@ impl Status {
 
     fn position(&self) -> Option<Position> {
         let mut position = self.position?;
-        position.time += self.reported_at.map_or(Duration::ZERO, |at| at.elapsed());
+        if let Some((at, scale)) = self.reported_at {
+            position.time += scale.to_test_time(at.elapsed());
+        }
         Some(position)
     }
 

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use eddy_harness::host::TimerScale;
 pub use eddy_harness::text::shell_quote;
 
 use super::config::DEFAULT_NEMESIS_INTERVAL;
@@ -137,6 +138,7 @@ impl TestConfig {
         add_option("--nemesis-interval", seconds(self.nemesis_interval));
         add_option("--availability", availability);
         add_option("--init-timeout", seconds(self.init_timeout));
+        add_option("--timer-scale", text(self.timer_scale));
         for (name, value) in &self.workload_options {
             add_option(&format!("--{name}"), Some(value.clone()));
         }
@@ -234,6 +236,7 @@ impl TestSpec {
             schedule: config.schedule,
             availability: config.availability,
             init_timeout: config.init_timeout,
+            timer_scale: non_default(TimerScale::ONE, self.config.timer_scale()),
             label: config.label,
             shrunk: config.shrunk,
             node_args: config.node_args,

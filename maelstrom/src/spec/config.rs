@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::ArgPredicate;
-use eddy_harness::host::Command;
+use eddy_harness::host::{Command, TimerScale};
 
 use super::Seeds;
 use super::values::{
@@ -110,6 +110,11 @@ pub struct TestConfig {
     /// How long a node may take to answer init, in seconds [default: 10]
     #[arg(long, help_heading = CLUSTER_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub init_timeout: Option<Duration>,
+
+    /// Run the program as if all its timers and timeouts were FACTOR times as long, from 0.05 to 20.
+    /// Such a run never solves a challenge. `eddy tune` searches for a good factor
+    #[arg(long, help_heading = CLUSTER_HEADING, value_name = "FACTOR", allow_negative_numbers = true)]
+    pub timer_scale: Option<TimerScale>,
 
     /// Whether the replicas of the lww-kv service keep the result of a merge ("merging") or discard it, as in Maelstrom
     /// ("upstream") [default: upstream]
@@ -217,6 +222,7 @@ impl TestConfig {
             nodes: self.nodes.or(base.nodes),
             nodes_file: self.nodes_file.or(base.nodes_file),
             init_timeout: self.init_timeout.or(base.init_timeout),
+            timer_scale: self.timer_scale.or(base.timer_scale),
             lww_kv: self.lww_kv.or(base.lww_kv),
             latency: self.latency.or(base.latency),
             latency_dist: self.latency_dist.or(base.latency_dist),
@@ -286,6 +292,16 @@ impl TestConfig {
     /// Returns the value of `--seed`, or a random seed if the option is not set.
     pub fn first_seed(&self) -> Seed {
         self.seed.map_or_else(Seed::from_entropy, Seed)
+    }
+
+    /// Returns the value of `--timer-scale`, which is 1 by default.
+    pub fn timer_scale(&self) -> TimerScale {
+        self.timer_scale.unwrap_or(TimerScale::ONE)
+    }
+
+    /// Returns whether `--timer-scale` changes the test.
+    pub fn scales_timers(&self) -> bool {
+        self.timer_scale() != TimerScale::ONE
     }
 
     /// Returns the names of the faults.

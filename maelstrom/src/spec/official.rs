@@ -16,13 +16,14 @@ use crate::workload::Workloads;
 const UNCONSTRAINED_OPTION: &str = "topology";
 
 /// The options that change a run in ways that its [`RunRecord`] does not fully describe.
-const UNRECORDED_OPTIONS: [&str; 6] = [
+const UNRECORDED_OPTIONS: [&str; 7] = [
     "--schedule",
     "--from",
     "--swarm",
     "--crashes",
     "--preempt",
     "--shrunk",
+    "--timer-scale",
 ];
 
 /// The official test for one of Fly.io's challenges.
@@ -93,7 +94,9 @@ impl TestSpec {
 
     /// Returns whether this test has the options of `suite`, which must be built in.
     pub fn has_options_of(&self, suite: &Suite) -> bool {
-        !self.has_interventions() && self.conditions() == conditions_of_suite(suite)
+        !self.has_interventions()
+            && !self.config.scales_timers()
+            && self.conditions() == conditions_of_suite(suite)
     }
 
     /// Returns whether the test has timed commands, as from `--schedule`, or uses `--preempt`. Preemption pauses threads,
@@ -102,7 +105,8 @@ impl TestSpec {
         self.commands.is_some() || self.config.preempt
     }
 
-    /// Returns the challenges whose official test matches this test, regardless of the node program.
+    /// Returns the challenges whose official test matches this test, regardless of the node program
+    /// and the scale of its timers.
     pub fn challenges(&self) -> Vec<Suite> {
         if self.has_interventions() {
             return Vec::new();
@@ -127,8 +131,8 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used `--schedule`, `--from`,
-    /// `--swarm`, `--crashes`, `--preempt` or `--shrunk`, because `record` does not fully describe such a run.
+    /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used one of the
+    /// [`UNRECORDED_OPTIONS`], because `record` does not fully describe such a run.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let has_unrecorded_option = words

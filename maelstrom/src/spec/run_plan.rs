@@ -159,6 +159,10 @@ impl RunPlan<'_> {
         if let Some(timeout) = config.init_timeout {
             plan.init_timeout = timeout;
         }
+        if !config.is_simulated() {
+            // A real process needs as long to start as ever, however fast the test's time passes.
+            plan.init_timeout = config.timer_scale().to_test_time(plan.init_timeout);
+        }
         if let Some(reduction) = &config.shrunk {
             // Skip the operations and faults that the reduction omits.
             reduction.filter(&mut plan);
@@ -197,9 +201,9 @@ impl RunPlan<'_> {
 
     /// Returns the official suites that this run matches. An *official suite* is one of Fly.io's challenges, with its
     /// options and its limits on the metrics. The list is empty for a swarm run or a reduced run, because such runs
-    /// deviate from the test's options.
+    /// deviate from the test's options. It is also empty if the timers are scaled.
     pub fn official_suites(&self) -> &[Suite] {
-        if self.deviates_from_options() {
+        if self.deviates_from_options() || self.test.config.scales_timers() {
             &[]
         } else {
             &self.test.official_suites
@@ -273,13 +277,18 @@ impl RunPlan<'_> {
             None if config.is_simulated() => ", simulated",
             None => "",
         };
+        let timer_note = if config.scales_timers() {
+            format!(", timers ×{}", config.timer_scale())
+        } else {
+            String::new()
+        };
         let preemption_note = if config.preempt {
             ", with preemption"
         } else {
             ""
         };
         format!(
-            "{}{default_note}, {}, {}, {load} {duration}, latency {}, {}{simulation_note}{preemption_note}",
+            "{}{default_note}, {}, {}, {load} {duration}, latency {}, {}{simulation_note}{preemption_note}{timer_note}",
             self.test.workload.name(),
             counted(settings.nodes.len(), "node"),
             counted(settings.concurrency, "client"),

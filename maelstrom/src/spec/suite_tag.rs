@@ -36,6 +36,8 @@ struct StoredTag {
     our_solution: bool,
     #[serde(default)]
     lifted_targets: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    scaled_timers: bool,
     #[serde(serialize_with = "serialize_targets")]
     limits: BTreeMap<Metric, f64>,
     #[serde(serialize_with = "serialize_targets")]
@@ -102,6 +104,7 @@ impl From<SuiteTag> for StoredTag {
             custom_options: tag.has_custom_options,
             our_solution: suite.is_final_or_simple_solution,
             lifted_targets: suite.has_lifted_targets,
+            scaled_timers: suite.has_scaled_timers,
             limits: suite.limits,
             enforced_goals: if suite.goal_policy.is_enforced() {
                 suite.goals
@@ -123,6 +126,7 @@ impl From<StoredTag> for SuiteTag {
             goals: tag.enforced_goals,
             is_final_or_simple_solution: tag.our_solution,
             has_lifted_targets: tag.lifted_targets,
+            has_scaled_timers: tag.scaled_timers,
             ..Suite::default()
         };
         SuiteTag {

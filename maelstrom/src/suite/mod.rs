@@ -74,6 +74,9 @@ pub struct Suite {
     /// Whether targets were removed because the user added faults.
     #[serde(skip)]
     pub has_lifted_targets: bool,
+    /// Whether the user scaled the program's timers, so that the runs cannot solve the suite.
+    #[serde(skip)]
+    pub has_scaled_timers: bool,
 }
 
 /// How a missed goal is treated.

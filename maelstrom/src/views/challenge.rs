@@ -13,7 +13,7 @@ use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
 use super::warnings::warning_lines;
-use super::{command_on, describe_conditions, headline_status};
+use super::{command_for_program, command_on, describe_conditions, headline_status, tune_command};
 use crate::programs::command_for_next;
 use crate::report::BuildComparison;
 use crate::results::{Assessment, Bench, RunResult, SuiteResult};
@@ -159,9 +159,11 @@ impl ChallengeReport<'_> {
             // The program has no bug, but it exceeds a limit on messages or latency.
             Assessment::NotSolved(_) if result.is_correct() => {
                 let purpose = "where the messages and the time go";
-                Vec::from_iter(
-                    featured_run.and_then(|run| command_for_run(run, "traffic", purpose)),
-                )
+                let traffic = featured_run.and_then(|run| command_for_run(run, "traffic", purpose));
+                tune_command(result, &spec.config)
+                    .into_iter()
+                    .chain(traffic)
+                    .collect()
             }
             Assessment::NotSolved(_) => self.steps_after_bug(spec, result, featured_run),
         }
@@ -293,6 +295,10 @@ fn step_toward_verdict(
     let name = result.suite.short_name();
     let program = program_options(&spec.config);
     let step = match featured_run {
+        _ if result.suite.has_scaled_timers => {
+            let command = command_for_program(result.bench, &format!("test {name}"), &spec.config);
+            format!("{command}  # after you have edited the timers")
+        }
         Some(run) if run.stall_headline.is_some() => {
             format!("{eddy} test {name} --swarm {program}")
         }

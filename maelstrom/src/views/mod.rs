@@ -16,6 +16,7 @@ pub mod seeds;
 pub mod suites;
 mod swarm;
 pub mod traffic;
+pub mod tuning;
 mod warnings;
 
 use std::collections::BTreeSet;
@@ -25,8 +26,10 @@ use eddy_harness::text::{counted, list};
 
 use crate::results::{Assessment, Bench, SuiteResult};
 use crate::run::detail_lines;
-use crate::spec::{TestSpec, own_program_name, shell_quote};
+use crate::spec::{TestConfig, TestSpec, own_program_name, shell_quote};
 use crate::table::Table;
+use crate::tuning::has_trade_off;
+use crate::workload::Topology;
 
 /// Returns the color and the words of an assessment in a headline. `solved_label` stands for [`Assessment::Solved`].
 fn headline_status(result: &SuiteResult, solved_label: &str) -> (Color, String) {
@@ -111,6 +114,44 @@ fn command_on(bench: Bench, command: &str) -> String {
     }
 }
 
+/// Like [`command_on`], followed by the program of `config` and the options that it may need in an
+/// official test.
+fn command_for_program(bench: Bench, command: &str, config: &TestConfig) -> String {
+    let mut options = TestConfig {
+        bin: config.bin.clone(),
+        node_args: config.node_args.clone(),
+        init_timeout: config.init_timeout,
+        workload_options: config.workload_options.clone(),
+        ..TestConfig::default()
+    };
+    options
+        .workload_options
+        .retain(|name, value| name == "topology" && *value != Topology::default().to_string());
+    format!("{} {}", command_on(bench, command), options.to_shell())
+}
+
+/// Returns the command that tunes the program of a valid result that misses a limit. Returns `None`
+/// for any other result, and for a test that `eddy tune` cannot repeat.
+pub fn tune_command(result: &SuiteResult, config: &TestConfig) -> Option<String> {
+    let misses_limit = matches!(result.assessment(), Assessment::NotSolved(_))
+        && result.is_correct()
+        && result.run_with_timeouts().is_none();
+    let is_official = result.suite.challenge.is_some()
+        && (result.has_own_options() || result.suite.has_scaled_timers);
+    // Maelstrom cannot scale timers, so its user gets the default harness.
+    let bench = match result.bench {
+        Bench::Maelstrom => Bench::Simulated,
+        bench => bench,
+    };
+    (misses_limit && is_official && has_trade_off(&result.suite)).then(|| {
+        let command = format!("tune {}", result.suite.short_name());
+        format!(
+            "{}  # would other timers help?",
+            command_for_program(bench, &command, config)
+        )
+    })
+}
+
 /// Describes a test's cluster size, request rate, latency and faults in one line.
 pub fn describe_conditions(spec: &TestSpec) -> String {
     let mut parts = vec![
@@ -118,6 +159,9 @@ pub fn describe_conditions(spec: &TestSpec) -> String {
         format!("{} ops/s", spec.settings.rate),
     ];
     parts.extend(describe_network(spec));
+    if spec.config.scales_timers() {
+        parts.push(format!("timers ×{}", spec.config.timer_scale()));
+    }
     parts.join(", ")
 }
 

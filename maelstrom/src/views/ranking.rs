@@ -67,15 +67,8 @@ impl Entry {
         }
     }
 
-    /// Returns the minimum, median and maximum of `metric` over this program's runs, in the form that the chart uses.
-    /// Returns `None` if no run measured the metric.
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
-        let Spread { min, median, max } = Spread::from_runs(&self.result.runs, metric)?;
-        Some(Span {
-            low: min,
-            median,
-            high: max,
-        })
+        metric_range(&self.result, metric)
     }
 
     fn format_cell(&self, metric: &Metric) -> String {
@@ -93,23 +86,7 @@ impl Entry {
 
     /// Assesses whether this program's runs meet the requirements of `suite`.
     fn assessment(&self, suite: &Suite) -> Assessment {
-        let result = SuiteResult {
-            suite: suite.clone(),
-            ..self.result.clone()
-        };
-        result.assessment()
-    }
-
-    /// Returns the table cell that says whether this program solves `suite`.
-    fn assessment_mark(&self, suite: &Suite) -> &'static str {
-        if !self.result.is_correct() {
-            return "wrong";
-        }
-        match self.assessment(suite) {
-            Assessment::Solved => "✓",
-            Assessment::NotSolved(_) => "✗",
-            Assessment::Inconclusive(_) => "?",
-        }
+        self.result.for_suite(suite).assessment()
     }
 
     /// Returns this program's row of the table.
@@ -124,7 +101,7 @@ impl Entry {
         cells.extend(
             suites
                 .iter()
-                .map(|suite| self.assessment_mark(suite).to_owned()),
+                .map(|suite| assessment_mark(&self.result, suite).to_owned()),
         );
         cells
     }
@@ -186,17 +163,7 @@ impl Ranking {
     }
 
     fn title(&self) -> String {
-        if self.suites[0].challenge.is_none() {
-            return format!("{}: {}", self.suites[0].name, self.conditions);
-        }
-        let challenges: Vec<&str> = self.suites.iter().map(Suite::short_name).collect();
-        let plural = if challenges.len() > 1 { "s" } else { "" };
-        let workload = &self.suites[0].bin;
-        let challenges = challenges.join(" and ");
-        format!(
-            "Challenge{plural} {challenges} ({workload}): {}",
-            self.conditions
-        )
+        title(&self.suites, &self.conditions)
     }
 
     /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
@@ -237,13 +204,8 @@ impl Ranking {
             table.push(entry.cells(&self.suites));
         }
         for suite in self.suites_with_limits() {
-            let limit = |metric: &Metric| Some(format_bound(metric, *suite.limits.get(metric)?));
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
-            cells.extend(
-                Metric::MAIN
-                    .iter()
-                    .map(|metric| limit(metric).unwrap_or_default()),
-            );
+            cells.extend(limit_cells(suite));
             table.push(cells);
         }
         let mut text = format!(
@@ -304,37 +266,16 @@ impl Ranking {
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
     /// per operation. A program without metrics is omitted.
     pub fn to_svg(&self) -> String {
-        let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
-        let point = |entry: &Entry| {
-            Some(Point {
-                name: entry.label.clone(),
-                kind: entry.kind,
-                is_correct: entry.result.is_correct(),
-                msgs_per_op: entry.metric_range(msgs_per_op)?,
-                latencies: latencies
-                    .iter()
-                    .map(|metric| entry.metric_range(metric))
-                    .collect::<Option<_>>()?,
-            })
+        let points = self
+            .entries
+            .iter()
+            .filter_map(|entry| chart_point(entry.label.clone(), entry.kind, &entry.result))
+            .collect();
+        let frontier = Frontier {
+            points,
+            ..chart(self.title(), self.methodology(), &self.suites)
         };
-        let limit = |suite: &Suite| {
-            let limit_for = |metric: &Metric| suite.limits.get(metric).copied();
-            Some(Limit {
-                name: format!("Fly.io's limit, {}", suite.short_name()),
-                msgs_per_op: limit_for(msgs_per_op)?,
-                latencies: latencies.iter().map(limit_for).collect::<Option<_>>()?,
-            })
-        };
-        let chart = Frontier {
-            title: self.title(),
-            subtitle: self.methodology(),
-            panels: ["median latency (ms)", "maximum latency (ms)"]
-                .map(str::to_owned)
-                .into(),
-            points: self.entries.iter().filter_map(point).collect(),
-            limits: self.suites_with_limits().filter_map(limit).collect(),
-        };
-        chart.to_svg()
+        frontier.to_svg()
     }
 
     pub fn to_json(&self) -> Json {
@@ -347,16 +288,103 @@ impl Ranking {
                 "caveat": entry.result.joined_caveats(),
                 "correct": entry.result.is_correct(),
             });
-            for metric in Metric::MAIN.iter().chain([&bytes_per_op()]) {
-                json["metrics"][metric.name()] =
-                    json!(Spread::from_runs(&entry.result.runs, metric));
-            }
+            json["metrics"] = metrics_to_json(&entry.result);
             for suite in &self.suites {
                 json["status"][suite.short_name()] = json!(entry.assessment(suite).name());
             }
             json
         };
         self.entries.iter().map(entry).collect()
+    }
+}
+
+/// Names the suites that share a test, followed by the test's `conditions`.
+pub(super) fn title(suites: &[Suite], conditions: &str) -> String {
+    if suites[0].challenge.is_none() {
+        return format!("{}: {conditions}", suites[0].name);
+    }
+    let challenges: Vec<&str> = suites.iter().map(Suite::short_name).collect();
+    let plural = if challenges.len() > 1 { "s" } else { "" };
+    let workload = &suites[0].bin;
+    let challenges = challenges.join(" and ");
+    format!("Challenge{plural} {challenges} ({workload}): {conditions}")
+}
+
+/// Returns the table cell that says whether the runs of `result` solve `suite`.
+pub(super) fn assessment_mark(result: &SuiteResult, suite: &Suite) -> &'static str {
+    if !result.is_correct() {
+        return "wrong";
+    }
+    match result.for_suite(suite).assessment() {
+        Assessment::Solved => "✓",
+        Assessment::NotSolved(_) => "✗",
+        Assessment::Inconclusive(_) => "?",
+    }
+}
+
+/// Returns a table cell with the limit of each main metric.
+pub(super) fn limit_cells(suite: &Suite) -> [String; 3] {
+    Metric::MAIN.map(|metric| match suite.limits.get(&metric) {
+        Some(&limit) => format_bound(&metric, limit),
+        None => String::new(),
+    })
+}
+
+/// Returns the spread of the main metrics and the bytes, by name.
+pub(super) fn metrics_to_json(result: &SuiteResult) -> Json {
+    Metric::MAIN
+        .iter()
+        .chain([&bytes_per_op()])
+        .map(|metric| {
+            (
+                metric.name(),
+                json!(Spread::from_runs(&result.runs, metric)),
+            )
+        })
+        .collect()
+}
+
+/// Returns the minimum, median and maximum of a metric, or `None` if no run measured it.
+fn metric_range(result: &SuiteResult, metric: &Metric) -> Option<Span> {
+    let Spread { min, median, max } = Spread::from_runs(&result.runs, metric)?;
+    Some(Span {
+        low: min,
+        median,
+        high: max,
+    })
+}
+
+/// Returns the point of a result in a [`chart`], or `None` if the result lacks a metric.
+pub(super) fn chart_point(name: String, kind: Kind, result: &SuiteResult) -> Option<Point> {
+    let [msgs_per_op, median, max] = Metric::MAIN.map(|metric| metric_range(result, &metric));
+    Some(Point {
+        name,
+        kind,
+        is_correct: result.is_correct(),
+        msgs_per_op: msgs_per_op?,
+        latencies: vec![median?, max?],
+    })
+}
+
+/// Returns a chart of latency against messages that has the limits of `suites`, but no points yet.
+pub(super) fn chart(title: String, subtitle: String, suites: &[Suite]) -> Frontier {
+    let limit = |suite: &Suite| {
+        let [msgs_per_op, median, max] =
+            Metric::MAIN.map(|metric| suite.limits.get(&metric).copied());
+        Some(Limit {
+            name: format!("Fly.io's limit, {}", suite.short_name()),
+            msgs_per_op: msgs_per_op?,
+            latencies: vec![median?, max?],
+        })
+    };
+    Frontier {
+        title,
+        subtitle,
+        panels: ["median latency (ms)", "maximum latency (ms)"]
+            .map(str::to_owned)
+            .into(),
+        points: Vec::new(),
+        limits: suites.iter().filter_map(limit).collect(),
     }
 }
 

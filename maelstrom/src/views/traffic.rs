@@ -8,8 +8,10 @@ use eddy_harness::text::{counted, shortened};
 use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
 use serde_json::{Value as Json, json};
 
-use crate::results::{MachineLoad, Metric, Reference};
-use crate::spec::SuiteTag;
+use super::command_for_program;
+use crate::results::{Bench, MachineLoad, Metric, Reference};
+use crate::session::short_path;
+use crate::spec::{SuiteTag, TestConfig};
 use crate::suite::{HARDENED_STRATEGY, Suite};
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -206,12 +208,17 @@ impl Report<'_> {
             );
             return Some(wrap_text(&note, ""));
         }
-        let failed_challenges = self.challenges_failed_due_to_waiting().join(" and ");
-        if failed_challenges.is_empty() {
-            return None;
-        }
+        let challenge = *self.challenges_failed_due_to_waiting().first()?;
+        let (program, arguments) = self.record.program.split_first()?;
+        let config = TestConfig {
+            bin: Some(short_path(program.as_ref()).to_owned()),
+            node_args: arguments.to_vec(),
+            workload_options: self.record.options.clone(),
+            ..TestConfig::default()
+        };
+        let command = command_for_program(Bench::Simulated, &format!("tune {challenge}"), &config);
         Some(format!(
-            "To meet the latency limit of {failed_challenges}, send batches more often."
+            "To measure whether other timers would meet {challenge}:\n  {command}"
         ))
     }
 

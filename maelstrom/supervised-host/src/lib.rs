@@ -26,7 +26,8 @@ use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
     Build, BuildTool, Cancellation, Command, Debuggers, Event, Hang, Host, Interrupts, Outputs,
-    RecentOutput, SHELL_HINT, StderrLine, TooManyMessages, file_names, raise_file_limit,
+    RecentOutput, SHELL_HINT, StderrLine, TimerScale, TooManyMessages, file_names,
+    raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
@@ -63,6 +64,7 @@ pub struct SupervisedHost {
     message_count: u64,
     /// The run aborts when `message_count` exceeds this limit.
     message_limit: Option<u64>,
+    timer_scale: TimerScale,
     outputs: Outputs,
     next_log_flush: Duration,
     cancellation: Cancellation,
@@ -165,6 +167,7 @@ impl SupervisedHost {
             overloaded_node: None,
             message_count: 0,
             message_limit: None,
+            timer_scale: TimerScale::ONE,
             outputs,
             next_log_flush: Duration::ZERO,
             _interrupts: interrupts,
@@ -176,6 +179,14 @@ impl SupervisedHost {
     /// Sets whether the nodes' stderr is copied to this process's stderr.
     pub fn echo_stderr(mut self, echo_stderr: bool) -> SupervisedHost {
         self.outputs.echoes_stderr = echo_stderr;
+        self
+    }
+
+    /// Declares that the caller scales this host's time. The delays of starts and deliveries stand
+    /// for the machine, so they keep their length in the test's time.
+    #[doc(hidden)]
+    pub fn scaled_by(mut self, timer_scale: TimerScale) -> SupervisedHost {
+        self.timer_scale = timer_scale;
         self
     }
 
@@ -335,7 +346,7 @@ impl Host for SupervisedHost {
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} is already running", node.name);
         node.start_count += 1;
-        let start_time = start_time(seed, self.now);
+        let start_time = start_time(seed, self.now, self.timer_scale);
         let mut guest = self.build.start(|command| {
             let node_command = replayable_command(command, &node.file_name);
             let spawn_result = self
@@ -358,7 +369,7 @@ impl Host for SupervisedHost {
         let Some(process) = &mut self.nodes[node].process else {
             return;
         };
-        process.write_line(&line, self.now);
+        process.write_line(&line, self.now, self.timer_scale);
         // The limit applies to the total unread input of all nodes, but summing over all nodes is expensive. If the
         // total exceeds the limit, some node must have more than `limit / node count`. So compute the sum only if this
         // node has that much.

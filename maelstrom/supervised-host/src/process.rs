@@ -8,7 +8,7 @@ use eddy_supervisor::{Error, Guest};
 use glomers::stable_hash_with;
 use rustix::process::Pid;
 
-use eddy_harness::host::{Build, StackRequest, Target};
+use eddy_harness::host::{Build, StackRequest, Target, TimerScale};
 use eddy_harness::seed::Seed;
 use eddy_harness::stacks::Dump;
 
@@ -32,8 +32,10 @@ const MAX_START_DELAY_NS: u64 = 10_000_000;
 const DUMP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the time at which a process that is spawned at `now` begins to run.
-pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
-    now + Duration::from_nanos(seed.derive("start").0 % MAX_START_DELAY_NS)
+pub(super) fn start_time(seed: Seed, now: Duration, scale: TimerScale) -> Duration {
+    now + scale.to_node_time(Duration::from_nanos(
+        seed.derive("start").0 % MAX_START_DELAY_NS,
+    ))
 }
 
 /// A running node. Dropping it kills the process.
@@ -65,15 +67,18 @@ impl Process {
     }
 
     /// Queues an input line that arrived at `now`.
-    pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
+    pub(super) fn write_line(&mut self, line: &[u8], now: Duration, scale: TimerScale) {
         self.pending_input.extend_from_slice(line);
         self.pending_input.push(b'\n');
         // Derive the delivery delay from a hash of the current time, instead of using a random number generator.
         // Removing one message from a run then leaves the delays of later messages unchanged. This helps the shrinker,
         // which minimizes a failing run by removing parts of it.
         self.input_due_at.get_or_insert_with(|| {
-            let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
-            now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
+            let hash = stable_hash_with(
+                self.seed.0,
+                &scale.to_test_time(now).as_nanos().to_le_bytes(),
+            );
+            now + scale.to_node_time(Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US))
         });
     }
 

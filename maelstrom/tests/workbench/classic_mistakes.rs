@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy::internal::{reference_run, reference_seeds};
+use eddy::internal::{TimerScale, reference_run, reference_seeds};
 use glomers::IntoNode;
 use glomers::prelude::*;
 
@@ -124,9 +124,15 @@ fn is_correct<M: IntoNode + 'static>(
     challenge: &str,
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> bool {
-    reference_seeds(challenge)
-        .into_iter()
-        .all(|seed| json!(reference_run(challenge, seed, make_node.clone()))["correct"] == true)
+    reference_seeds(challenge).into_iter().all(|seed| {
+        json!(reference_run(
+            challenge,
+            seed,
+            TimerScale::ONE,
+            make_node.clone()
+        ))["correct"]
+            == true
+    })
 }
 
 fn is_replica_correct(challenge: &str, sending: Sending) -> bool {

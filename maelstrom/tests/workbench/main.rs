@@ -39,3 +39,4 @@ mod starters;
 mod store;
 mod suites;
 mod swarm;
+mod tuning;

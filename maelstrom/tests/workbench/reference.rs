@@ -6,7 +6,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::ValueEnum;
-use eddy::internal::{Reference, ReferenceRun, reference_run, reference_seeds};
+use eddy::internal::{
+    Reference, ReferenceRun, ScaledReference, TimerScale, broadcast_lesson_chart, reference_run,
+    reference_seeds,
+};
 use expect_test::expect_file;
 use glomers::{AnyNode, Context, IntoNode};
 use raft::{Disks, MemoryDisk, Options, StartMode};
@@ -18,7 +21,7 @@ struct Program {
     challenges: &'static [&'static str],
     name: String,
     args: Vec<String>,
-    simulate: Box<dyn Fn(u64) -> ReferenceRun>,
+    simulate: Box<dyn Fn(u64, TimerScale) -> ReferenceRun>,
 }
 
 impl Program {
@@ -32,11 +35,17 @@ impl Program {
             challenges,
             name: name.to_owned(),
             args: args.iter().map(|&word| word.to_owned()).collect(),
-            simulate: Box::new(move |seed| {
+            simulate: Box::new(move |seed, scale| {
                 let disks = Rc::new(Disks::new(Duration::ZERO));
-                reference_run(challenges[0], seed, move |cx| make_node(cx, &disks))
+                reference_run(challenges[0], seed, scale, move |cx| make_node(cx, &disks))
             }),
         }
+    }
+
+    /// Simulates every seed.
+    fn measure(&self, scale: TimerScale) -> Reference {
+        let seeds = reference_seeds(self.challenges[0]).into_iter();
+        self.to_reference(seeds.map(|seed| (self.simulate)(seed, scale)).collect())
     }
 
     fn to_reference(&self, runs: Vec<ReferenceRun>) -> Reference {
@@ -184,7 +193,7 @@ fn first_seed_matches_the_reference_results_for_release() {
             assert_eq!(program.to_reference(expected.runs.clone()), expected);
             continue;
         }
-        let measured = program.to_reference(vec![(program.simulate)(seeds[0])]);
+        let measured = program.to_reference(vec![(program.simulate)(seeds[0], TimerScale::ONE)]);
         assert_eq!(measured, expected, "run `make reference`");
     }
 }
@@ -192,11 +201,8 @@ fn first_seed_matches_the_reference_results_for_release() {
 #[test]
 #[ignore = "simulates every seed; `make reference` runs it"]
 fn all_seeds_match_the_reference_results_on_demand() {
-    let to_json_line = |program: &Program| {
-        let seeds = reference_seeds(program.challenges[0]).into_iter();
-        serde_json::to_string(&program.to_reference(seeds.map(&*program.simulate).collect()))
-            .unwrap()
-    };
+    let to_json_line =
+        |program: &Program| serde_json::to_string(&program.measure(TimerScale::ONE)).unwrap();
     let lines: Vec<String> = reference_programs().iter().map(to_json_line).collect();
     expect_file!["../../reference.json"].assert_eq(&format!("[\n{}\n]\n", lines.join(",\n")));
 }
@@ -214,4 +220,58 @@ fn chart_in_the_manual_shows_the_reference_results() {
     roxmltree::Document::parse(&chart).expect("the chart is well-formed");
     let expected_path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/broadcast.svg");
     expect_file![expected_path].assert_eq(&chart);
+}
+
+/// The broadcast steps that have a curve, with its factors in percent. The one-file solution has the
+/// most, so that `eddy tune` finds a point near the user's latency.
+const CURVES: [(&str, &[u32]); 4] = [
+    ("gossip", &[50, 70, 100, 200, 400]),
+    ("batches", &[25, 40, 70, 100, 140, 200, 400]),
+    (
+        "simple",
+        &[
+            10, 15, 25, 35, 50, 70, 85, 100, 110, 125, 150, 175, 200, 240, 280, 340, 400, 480, 560,
+        ],
+    ),
+    ("rounds", &[50, 70, 90, 100, 150, 200, 400]),
+];
+
+fn assert_lesson_chart(points: &[ScaledReference]) {
+    let path =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/pictures/frontier.svg");
+    expect_file![path].assert_eq(&broadcast_lesson_chart(points));
+}
+
+#[test]
+#[ignore = "simulates every factor; `make frontier` runs it"]
+fn all_factors_match_the_curves_on_demand() {
+    let steps = lesson_steps(&["3d", "3e"], broadcast::Variant::node);
+    let mut points = Vec::new();
+    for (name, percents) in CURVES {
+        let step = steps.iter().find(|step| step.name == name).unwrap();
+        for scale in percents.iter().copied().map(TimerScale::percent) {
+            points.push(ScaledReference {
+                factor: scale.factor(),
+                reference: step.measure(scale),
+            });
+        }
+    }
+    let lines: Vec<String> = points
+        .iter()
+        .map(|point| serde_json::to_string(point).unwrap())
+        .collect();
+    expect_file!["../../curves.json"].assert_eq(&format!("[\n{}\n]\n", lines.join(",\n")));
+    assert_lesson_chart(&points);
+}
+
+#[test]
+fn curves_agree_with_the_reference_results_and_the_lesson() {
+    let references: Vec<Reference> =
+        serde_json::from_str(include_str!("../../reference.json")).unwrap();
+    let points = ScaledReference::all();
+    let current = points
+        .iter()
+        .filter(|point| point.factor == 1.0 && references.contains(&point.reference));
+    assert_eq!(current.count(), CURVES.len(), "run `make frontier`");
+    assert_lesson_chart(&points);
 }

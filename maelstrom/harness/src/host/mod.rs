@@ -17,6 +17,7 @@ mod process;
 #[cfg(unix)]
 mod scratch;
 mod simulated;
+mod timer_scale;
 
 use std::task::Poll;
 use std::time::Duration;
@@ -48,6 +49,8 @@ pub use process::{
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
+#[doc(hidden)]
+pub use timer_scale::TimerScale;
 
 /// An event that a host reports to the event loop.
 #[derive(Debug)]

@@ -100,6 +100,15 @@ pub struct Point {
     pub latencies: Vec<Span>,
 }
 
+/// The measurements of one program with several settings, which a line connects in this order.
+#[doc(hidden)]
+pub struct Curve {
+    /// The name in the legend.
+    pub name: String,
+    /// The points, all of one kind. A point without a name gets no marker.
+    pub points: Vec<Point>,
+}
+
 /// The limits of a challenge.
 pub struct Limit {
     /// The label.
@@ -146,6 +155,12 @@ impl Kind {
 impl Frontier {
     /// Returns the chart as an SVG document that follows the browser's light or dark theme.
     pub fn to_svg(&self) -> String {
+        self.to_svg_with_curves(&[])
+    }
+
+    /// Like [`Frontier::to_svg`], with curves beside the chart's own points.
+    #[doc(hidden)]
+    pub fn to_svg_with_curves(&self, curves: &[Curve]) -> String {
         let label = format!("{}. {}", self.title, self.subtitle);
         let attributes = [("role", "img".to_owned()), ("aria-label", label)];
         let mut svg = Svg::new(WIDTH, self.height(), &attributes, STYLE);
@@ -155,9 +170,9 @@ impl Frontier {
         svg.text("title", (MARGIN, 28.0), &self.title);
         svg.text("subtitle", (MARGIN, 48.0), &self.subtitle);
         for panel in 0..self.panels.len() {
-            self.draw_panel(&mut svg, panel);
+            self.draw_panel(&mut svg, panel, curves);
         }
-        self.draw_legend(&mut svg);
+        self.draw_legend(&mut svg, curves);
         svg.finish()
     }
 
@@ -166,7 +181,7 @@ impl Frontier {
     }
 
     /// Lays out a panel so that its axes cover all points and limits.
-    fn lay_out_panel(&self, index: usize) -> Panel {
+    fn lay_out_panel(&self, index: usize, points: &[&Point], has_curves: bool) -> Panel {
         let top = panel_top(index);
         let frame = Rect {
             left: MARGIN + AXIS_WIDTH,
@@ -175,13 +190,13 @@ impl Frontier {
             bottom: top + PANEL_HEIGHT,
         };
         let bounds = |span: Span| [span.low, span.high];
-        let xs = self
-            .points
+        // A curve rises to the left, where it would cross the labels of the limits.
+        let left_room = if has_curves { 2.0 } else { 1.0 };
+        let xs = points
             .iter()
-            .flat_map(|point| bounds(point.msgs_per_op))
+            .flat_map(|point| [point.msgs_per_op.low / left_room, point.msgs_per_op.high])
             .chain(self.limits.iter().map(|limit| limit.msgs_per_op));
-        let ys = self
-            .points
+        let ys = points
             .iter()
             .flat_map(|point| bounds(point.latencies[index]))
             .chain(self.limits.iter().map(|limit| limit.latencies[index]));
@@ -193,8 +208,13 @@ impl Frontier {
         }
     }
 
-    fn draw_panel(&self, svg: &mut Svg, index: usize) {
-        let panel = self.lay_out_panel(index);
+    fn draw_panel(&self, svg: &mut Svg, index: usize, curves: &[Curve]) {
+        let mut points: Vec<&Point> = self
+            .points
+            .iter()
+            .chain(curves.iter().flat_map(|curve| &curve.points))
+            .collect();
+        let panel = self.lay_out_panel(index, &points, !curves.is_empty());
         panel.draw_axes(svg, &self.panels[index]);
         let mut placer = LabelPlacer {
             frame: Rect {
@@ -207,20 +227,29 @@ impl Frontier {
         for limit in &self.limits {
             panel.draw_limit(svg, &mut placer, limit);
         }
-        for point in &self.points {
+        for curve in curves {
+            panel.draw_curve(svg, &mut placer, curve);
+        }
+        points.retain(|point| !point.name.is_empty());
+        for point in &points {
             panel.draw_point(svg, &mut placer, point);
         }
         for kind in Kind::ALL {
-            for point in self.points.iter().filter(|point| point.kind == kind) {
+            for point in points.iter().filter(|point| point.kind == kind) {
                 placer.draw(svg, &point.name, kind.class(), panel.center(point));
             }
         }
     }
 
-    fn draw_legend(&self, svg: &mut Svg) {
+    fn draw_legend(&self, svg: &mut Svg, curves: &[Curve]) {
         let has_points = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
         let kinds = Kind::ALL.into_iter().filter(has_points);
         let mut entries: Vec<_> = kinds.map(|kind| (kind, true, kind.legend())).collect();
+        entries.extend(
+            curves
+                .iter()
+                .filter_map(|curve| Some((curve.points.first()?.kind, true, &*curve.name))),
+        );
         if self.points.iter().any(|point| !point.is_correct) {
             entries.push((Kind::Published, false, "hollow: incorrect"));
         }
@@ -283,6 +312,17 @@ impl Panel {
         let area = Rect::text_bounds(&limit.name, (left + 4.0, top - 3.0), (1.0, -1.0));
         svg.text("limit", (area.left, area.baseline()), &limit.name);
         placer.occupied_areas.push(area);
+    }
+
+    /// Draws the line of a curve with a dot for each measurement, and keeps labels away from it.
+    fn draw_curve(&self, svg: &mut Svg, placer: &mut LabelPlacer, curve: &Curve) {
+        for pair in curve.points.windows(2) {
+            let (from, to) = (self.center(&pair[0]), self.center(&pair[1]));
+            let class = pair[0].kind.class();
+            svg.line(&format!("range {class}"), from, to);
+            svg.circle(&format!("mark {class}"), to, 1.5);
+            placer.avoid_line(from, to);
+        }
     }
 
     /// Draws the marker and the ranges of a point, and keeps labels away from the marker.
@@ -502,6 +542,18 @@ impl LabelPlacer {
         let class = format!("{}{class}", place.alignment);
         svg.text(&class, (x, place.area.baseline()), text);
         self.occupied_areas.push(place.area);
+    }
+
+    /// Occupies small squares along a line, so close together that no label fits between them.
+    fn avoid_line(&mut self, from: (f64, f64), to: (f64, f64)) {
+        let steps = (2.0 * gap(from, to) / LINE_HEIGHT).ceil();
+        for step in 0..steps as u32 {
+            let share = f64::from(step) / steps;
+            let x = from.0 + share * (to.0 - from.0);
+            let y = from.1 + share * (to.1 - from.1);
+            self.occupied_areas
+                .push(Rect::from_corners((x - 1.0, y - 1.0), (x + 1.0, y + 1.0)));
+        }
     }
 
     fn other_points(&self, point: (f64, f64)) -> impl Iterator<Item = (f64, f64)> {

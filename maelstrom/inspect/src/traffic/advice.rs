@@ -141,7 +141,8 @@ fn waiting_at_many_hops_advice(path: &Path) -> Option<Advice> {
             path.waiting_ms(),
             path.waiting_ms() + path.network_ms()
         );
-        let remedy = "Every hop adds a wait for the next batch, so use a shallower tree, such as a star, or send more often.";
+        let remedy =
+            "Every hop adds a wait for the next batch, so use a shallower tree, such as a star.";
         Advice::new("star", finding, remedy)
     })
 }

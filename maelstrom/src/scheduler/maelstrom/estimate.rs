@@ -56,7 +56,8 @@ fn total_s(jobs: &[&Job]) -> f64 {
         .sum()
 }
 
-fn format_roughly(seconds: f64) -> String {
+/// Formats a duration, as in `about 40 s` or `about 9 min`.
+pub fn format_roughly(seconds: f64) -> String {
     if seconds < 55.0 {
         format!("about {} s", (seconds / 10.0).round().max(1.0) * 10.0)
     } else {

@@ -1,0 +1,199 @@
+//! Chooses the factors that a search tries.
+//!
+//! Shorter timers usually cost messages, and longer ones cost latency. The search measures a few
+//! factors around 1, continues outward while that can help, and then looks between its points.
+//! Predictions only choose the next run. The answer comes from measurements alone.
+
+use eddy_harness::host::TimerScale;
+
+use super::trial::Usage;
+use super::{ROOMY_USAGE, Score, Status, Trial, Tuning};
+
+/// The factors that show the shape of every program's curve.
+const HALF: TimerScale = TimerScale::percent(50);
+const DOUBLE: TimerScale = TimerScale::percent(200);
+const QUADRUPLE: TimerScale = TimerScale::percent(400);
+
+/// The factors that run only if they can help. Short timers take long to test, and in real time,
+/// long timers load the machine.
+const SHORTER: [TimerScale; 3] = [HALF, TimerScale::percent(25), TimerScale::percent(10)];
+const LONGEST: TimerScale = TimerScale::percent(1000);
+
+/// The factors that are easy to apply by hand, in percent.
+const ROUND_PERCENTS: [u32; 18] = [
+    15, 20, 30, 40, 60, 70, 80, 90, 120, 150, 170, 200, 250, 300, 350, 500, 600, 800,
+];
+
+/// With more trials, the table and the answer would not fit into 24 lines.
+const TRIALS_MAX: usize = 9;
+
+/// A run is worth its time if it should lower the usage by this share. Seeds differ by about as much.
+const GAIN_MIN: f64 = 0.03;
+
+/// Latency is not smooth, because a batch either catches the next node's timer or misses it. Between
+/// two trials it can dip by about one hop, which is this share of 3d's limit on the median.
+const DIP_MAX: f64 = 0.3;
+
+/// The least [`distance`] from the trials at which the search looks for a dip. It looks closer
+/// before it gives up than when it only wants more room.
+const COARSE_SPACING: f64 = 0.25;
+const FINE_SPACING: f64 = 0.1;
+
+/// Returns how far apart two factors are, so that halving counts as much as doubling.
+pub(super) fn distance(a: TimerScale, b: TimerScale) -> f64 {
+    (a.factor() / b.factor()).ln().abs()
+}
+
+impl Tuning {
+    /// Returns the factors to try next, or none if another factor is unlikely to change the answer.
+    pub(super) fn next_factors(&self) -> Vec<TimerScale> {
+        let mut factors = self.first_factors();
+        factors.retain(|scale| self.trial_at(*scale).is_none());
+        if factors.is_empty()
+            && self.trials.len() < TRIALS_MAX
+            && !self.makes_no_difference()
+            && let Some((_, best)) = self.best()
+        {
+            factors.extend(self.better_factor(best));
+        }
+        factors
+    }
+
+    fn better_factor(&self, best: Score) -> Option<TimerScale> {
+        self.factor_between(best).or_else(|| match best {
+            Score::Roomy(_) => None,
+            Score::Tight(_) => self
+                .factor_in_dip(ROOMY_USAGE, COARSE_SPACING)
+                .or_else(|| self.factor_outside()),
+            Score::Missed(_) => self
+                .factor_outside()
+                .or_else(|| self.factor_in_narrow_window(best))
+                .or_else(|| self.factor_beside_failure())
+                .or_else(|| self.factor_in_dip(1.0, FINE_SPACING)),
+        })
+    }
+
+    fn first_factors(&self) -> Vec<TimerScale> {
+        let Some(baseline) = self.trial_at(TimerScale::ONE) else {
+            return vec![TimerScale::ONE];
+        };
+        if baseline.status() == Status::Storm {
+            vec![QUADRUPLE]
+        } else {
+            vec![HALF, DOUBLE, QUADRUPLE]
+        }
+    }
+
+    /// Returns the next factor beyond the trials, if the outermost trial has something to trade.
+    fn factor_outside(&self) -> Option<TimerScale> {
+        let shortest = self.trials.first()?;
+        if shortest
+            .usage(&self.target)
+            .is_some_and(Usage::wants_shorter_timers)
+        {
+            return SHORTER
+                .into_iter()
+                .find(|scale| *scale < shortest.setting.scale());
+        }
+        let longest = self.trials.last()?;
+        (longest.usage(&self.target)?.wants_longer_timers() && longest.setting.scale() < LONGEST)
+            .then_some(LONGEST)
+    }
+
+    /// Returns a round factor between two trials that should beat `best`.
+    fn factor_between(&self, best: Score) -> Option<TimerScale> {
+        let score_to_beat = match best {
+            Score::Roomy(_) => best,
+            Score::Tight(usage) => Score::Tight(usage * (1.0 - GAIN_MIN)),
+            Score::Missed(usage) => Score::Missed(usage * (1.0 - GAIN_MIN)),
+        };
+        let (scale, score) = self.most_promising(ROUND_PERCENTS)?;
+        (score < score_to_beat).then_some(scale)
+    }
+
+    /// Returns a factor with two digits that should beat `best`, and may meet the limits.
+    fn factor_in_narrow_window(&self, best: Score) -> Option<TimerScale> {
+        let two_digit_percents = (10..100).chain((100..1000).step_by(10));
+        let (scale, score) = self.most_promising(two_digit_percents)?;
+        (score < best && score < Score::Missed(1.0 + GAIN_MIN)).then_some(scale)
+    }
+
+    fn most_promising(
+        &self,
+        percents: impl IntoIterator<Item = u32>,
+    ) -> Option<(TimerScale, Score)> {
+        percents
+            .into_iter()
+            .map(TimerScale::percent)
+            .filter_map(|scale| {
+                let score = match self.predict(scale)?.highest() {
+                    ..=ROOMY_USAGE => Score::Roomy(distance(scale, TimerScale::ONE)),
+                    usage @ ..=1.0 => Score::Tight(usage),
+                    usage => Score::Missed(usage),
+                };
+                Some((scale, score))
+            })
+            .reduce(|best, next| if next.1 < best.1 { next } else { best })
+    }
+
+    /// Interpolates between the trials on either side of a factor. Messages follow a power of the
+    /// factor, and latency is a fixed part plus a multiple of it.
+    fn predict(&self, scale: TimerScale) -> Option<Usage> {
+        let [below, above] = self.neighbors(scale)?;
+        let [low, high] = [below, above].map(|trial| trial.setting.scale());
+        let (from, to) = (below.usage(&self.target)?, above.usage(&self.target)?);
+        let log_share = distance(low, scale) / distance(low, high);
+        let linear_share = (scale.factor() - low.factor()) / (high.factor() - low.factor());
+        Some(Usage {
+            messages: from.messages.powf(1.0 - log_share) * to.messages.powf(log_share),
+            latency: from.latency + linear_share * (to.latency - from.latency),
+        })
+    }
+
+    /// Returns a factor whose usage a dip would lower to `goal`, as far from the trials as possible.
+    fn factor_in_dip(&self, goal: f64, spacing: f64) -> Option<TimerScale> {
+        let with_clearance = |scale| {
+            let usage = self.predict(scale)?;
+            let [below, above] = self
+                .neighbors(scale)?
+                .map(|trial| distance(trial.setting.scale(), scale));
+            let clearance = below.min(above);
+            (usage.messages <= goal && usage.latency <= goal + DIP_MAX && clearance >= spacing)
+                .then_some((scale, clearance))
+        };
+        ROUND_PERCENTS
+            .into_iter()
+            .map(TimerScale::percent)
+            .filter_map(with_clearance)
+            .max_by(|a, b| a.1.total_cmp(&b.1))
+            .map(|(scale, _)| scale)
+    }
+
+    /// Returns the middle of a gap in which the metrics improve toward a trial that has none.
+    fn factor_beside_failure(&self) -> Option<TimerScale> {
+        let is_in_such_gap = |scale: &TimerScale| {
+            let usages = self
+                .neighbors(*scale)
+                .map(|pair| pair.map(|trial| trial.usage(&self.target)));
+            match usages {
+                Some([None, Some(above)]) => above.wants_shorter_timers(),
+                Some([Some(below), None]) => below.wants_longer_timers(),
+                _ => false,
+            }
+        };
+        let candidates: Vec<TimerScale> = ROUND_PERCENTS
+            .into_iter()
+            .map(TimerScale::percent)
+            .filter(is_in_such_gap)
+            .collect();
+        candidates.get(candidates.len() / 2).copied()
+    }
+
+    /// Returns the trials just below and above a factor that has not been tried.
+    fn neighbors(&self, scale: TimerScale) -> Option<[&Trial; 2]> {
+        self.trials
+            .windows(2)
+            .find(|pair| pair[0].setting.scale() < scale && scale < pair[1].setting.scale())
+            .map(|pair| [&pair[0], &pair[1]])
+    }
+}

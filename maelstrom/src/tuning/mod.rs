@@ -1,0 +1,206 @@
+//! The experiments of `eddy tune`, which measure one program with several settings.
+//!
+//! A *setting* is a factor for the program's timers, or a value of the user's parameter. A *trial*
+//! holds the runs of one setting. It begins with one seed, and is *confirmed* once it has run all
+//! seeds of the challenge. [`Tuning`] chooses the next runs and the answer from the trials so far,
+//! and starts no node. [`Experiment`] performs the runs.
+
+mod experiment;
+mod factors;
+mod setting;
+#[cfg(test)]
+pub mod tests;
+mod trial;
+
+use eddy_harness::host::TimerScale;
+
+use crate::results::Metric;
+use crate::suite::Suite;
+pub use experiment::Experiment;
+pub use setting::{Parameter, Setting};
+pub use trial::{Status, Trial};
+
+/// A setting has room if its first run uses at most this share of every limit. That leaves 90 ms
+/// of 3d's maximum for other seeds and a busy machine. A lower share asks for larger changes, which
+/// distort the timeouts more.
+const ROOMY_USAGE: f64 = 0.85;
+
+/// The same for the worst run of a confirmed trial. It is higher, so that the usual spread between
+/// seeds does not send the search to another setting.
+const ROOMY_CONFIRMED_USAGE: f64 = 0.92;
+
+/// The state of a search.
+pub struct Tuning {
+    /// The suite whose limits the program should meet.
+    pub target: Suite,
+    /// The parameter that varies, or `None` if the timers do.
+    pub parameter: Option<Parameter>,
+    /// The number of runs in a confirmed trial.
+    pub seed_count: usize,
+    /// The trials, by ascending factor or in the order of the parameter's values.
+    pub trials: Vec<Trial>,
+    pub is_interrupted: bool,
+}
+
+/// Runs that do not depend on each other.
+enum Round {
+    /// The first runs of new settings.
+    Try(Vec<Setting>),
+    /// The remaining seeds of a setting.
+    Confirm(Setting),
+}
+
+/// What a search has found.
+#[derive(Clone, Copy)]
+pub enum Answer<'a> {
+    /// The unchanged program meets the limits.
+    AlreadyMeets(&'a Trial),
+    /// The program meets the limits with this setting.
+    Change(&'a Trial),
+    /// No setting meets the limits, and this one comes closest.
+    NoneMeets(&'a Trial),
+    /// The program has a problem that no setting is meant to solve.
+    Fails(&'a Trial),
+    /// The test has no limits, so the metrics are the whole result.
+    NoLimits,
+    Interrupted,
+}
+
+impl<'a> Answer<'a> {
+    /// Returns the trial that the answer is about.
+    pub fn trial(self) -> Option<&'a Trial> {
+        match self {
+            Answer::AlreadyMeets(trial)
+            | Answer::Change(trial)
+            | Answer::NoneMeets(trial)
+            | Answer::Fails(trial) => Some(trial),
+            Answer::NoLimits | Answer::Interrupted => None,
+        }
+    }
+}
+
+/// How good a setting is. Lower is better.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Score {
+    /// The setting meets the limits with room. The number is the size of the change to the timers,
+    /// or the msgs/op of a parameter's value.
+    Roomy(f64),
+    /// The setting barely meets the limits. The number is its [usage](Trial::usage).
+    Tight(f64),
+    /// The setting misses a limit. The number is its usage.
+    Missed(f64),
+}
+
+/// Returns whether a suite limits both messages and latency, so that there is something to search for.
+pub fn has_trade_off(suite: &Suite) -> bool {
+    Metric::MAIN
+        .iter()
+        .all(|metric| suite.limits.contains_key(metric))
+}
+
+impl Tuning {
+    pub fn answer(&self) -> Answer<'_> {
+        if self.is_interrupted {
+            return Answer::Interrupted;
+        }
+        if let Some(trial) = self.failed_baseline() {
+            return Answer::Fails(trial);
+        }
+        if self.measured_trials().next().is_none() {
+            return Answer::Fails(&self.trials[0]);
+        }
+        match self.best() {
+            None => Answer::NoLimits,
+            Some((trial, Score::Missed(_))) => Answer::NoneMeets(trial),
+            Some((trial, _)) if trial.setting == Setting::UNCHANGED => Answer::AlreadyMeets(trial),
+            Some((trial, _)) => Answer::Change(trial),
+        }
+    }
+
+    /// Returns whether there are several trials, and all have about the same metrics.
+    pub fn makes_no_difference(&self) -> bool {
+        self.trials.len() > 1
+            && self
+                .trials
+                .iter()
+                .all(|trial| trial.resembles(&self.trials[0]))
+    }
+
+    pub fn measured_trials(&self) -> impl Iterator<Item = &Trial> {
+        self.trials
+            .iter()
+            .filter(|trial| trial.status() == Status::Measured)
+    }
+
+    /// Returns the next runs, or `None` if the answer is known.
+    fn next_round(&self) -> Option<Round> {
+        if self.is_interrupted || self.failed_baseline().is_some() {
+            return None;
+        }
+        let settings = match &self.parameter {
+            Some(parameter) if self.trials.is_empty() => parameter.settings(),
+            Some(_) => Vec::new(),
+            None => self
+                .next_factors()
+                .into_iter()
+                .map(Setting::Timers)
+                .collect(),
+        };
+        if !settings.is_empty() {
+            return Some(Round::Try(settings));
+        }
+        let (best, _) = self.best()?;
+        (best.meets(&self.target) && best.result.runs.len() < self.seed_count)
+            .then(|| Round::Confirm(best.setting.clone()))
+    }
+
+    /// Adds a new trial, or more runs of an earlier one.
+    fn add(&mut self, new: Trial) {
+        match self
+            .trials
+            .iter_mut()
+            .find(|trial| trial.setting == new.setting)
+        {
+            Some(trial) => trial.result.runs.extend(new.result.runs),
+            None => self.trials.push(new),
+        }
+        self.trials.sort_by_key(|trial| trial.setting.scale());
+    }
+
+    fn trial_at(&self, scale: TimerScale) -> Option<&Trial> {
+        self.trials
+            .iter()
+            .find(|trial| trial.setting == Setting::Timers(scale))
+    }
+
+    /// Returns the trial of the unchanged program if it fails. A storm does not count, because
+    /// longer timers may end it.
+    fn failed_baseline(&self) -> Option<&Trial> {
+        self.trial_at(TimerScale::ONE)
+            .filter(|trial| !matches!(trial.status(), Status::Measured | Status::Storm))
+    }
+
+    fn best(&self) -> Option<(&Trial, Score)> {
+        self.trials
+            .iter()
+            .filter_map(|trial| Some((trial, self.score(trial)?)))
+            .reduce(|best, next| if next.1 < best.1 { next } else { best })
+    }
+
+    fn score(&self, trial: &Trial) -> Option<Score> {
+        let usage = trial.usage(&self.target)?.highest();
+        let roomy_usage = if trial.result.runs.len() > 1 {
+            ROOMY_CONFIRMED_USAGE
+        } else {
+            ROOMY_USAGE
+        };
+        Some(match trial.setting {
+            _ if !trial.meets(&self.target) => Score::Missed(usage),
+            // A program that passes needs no edit, however narrowly it passes.
+            Setting::Timers(TimerScale::ONE) => Score::Roomy(0.0),
+            _ if usage > roomy_usage => Score::Tight(usage),
+            Setting::Timers(scale) => Score::Roomy(factors::distance(scale, TimerScale::ONE)),
+            Setting::Value { .. } => Score::Roomy(trial.result.worst(&Metric::MsgsPerOp)?),
+        })
+    }
+}

@@ -1,0 +1,137 @@
+//! The things that `eddy tune` varies, and how each reaches the nodes.
+
+use std::fmt;
+use std::path::Path;
+use std::str::FromStr;
+
+use eddy_harness::host::TimerScale;
+
+use crate::spec::{TestConfig, shell_quote};
+
+/// The program that sets a node's variable. As a part of the node's command, the variable reaches
+/// every harness, and appears in each stored run and replay command.
+const ENV_PROGRAM: &str = "/usr/bin/env";
+
+/// The value of `--parameter`, such as `FANOUT=2,3,5`.
+#[derive(Clone, Debug)]
+pub struct Parameter {
+    pub name: String,
+    pub values: Vec<String>,
+}
+
+impl Parameter {
+    pub(super) fn settings(&self) -> Vec<Setting> {
+        self.values
+            .iter()
+            .map(|value| Setting::Value {
+                name: self.name.clone(),
+                value: value.clone(),
+            })
+            .collect()
+    }
+}
+
+impl FromStr for Parameter {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Parameter, String> {
+        let (name, list) = text
+            .split_once('=')
+            .ok_or("expected a name and its values, such as FANOUT=2,3,5")?;
+        let is_variable = name.starts_with(|c: char| !c.is_ascii_digit())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        if !is_variable {
+            return Err(format!(
+                "{name:?} cannot name an environment variable: expected a name such as BATCH_MS"
+            ));
+        }
+        let mut values = Vec::new();
+        for value in list.split(',').map(|value| value.trim().to_owned()) {
+            if value.is_empty() {
+                return Err(format!(
+                    "a value is empty: expected a list such as {name}=2,3,5"
+                ));
+            }
+            if values.contains(&value) {
+                return Err(format!(
+                    "{value} is listed twice: use --seeds for more runs"
+                ));
+            }
+            values.push(value);
+        }
+        Ok(Parameter {
+            name: name.to_owned(),
+            values,
+        })
+    }
+}
+
+/// One way to run the program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Setting {
+    Timers(TimerScale),
+    /// A value of the user's parameter.
+    Value {
+        name: String,
+        value: String,
+    },
+}
+
+impl Setting {
+    pub const UNCHANGED: Setting = Setting::Timers(TimerScale::ONE);
+
+    pub fn scale(&self) -> TimerScale {
+        match self {
+            Setting::Timers(scale) => *scale,
+            Setting::Value { .. } => TimerScale::ONE,
+        }
+    }
+
+    /// Returns the setting without its name, such as `×0.5` or `3`.
+    pub fn label(&self) -> String {
+        match self {
+            Setting::Timers(scale) => format!("×{scale}"),
+            Setting::Value { value, .. } => value.clone(),
+        }
+    }
+
+    /// Returns `config` with the parameter's value in place of `{NAME}` in the node's arguments.
+    pub fn fill_in(&self, config: &TestConfig) -> TestConfig {
+        let mut config = config.clone();
+        if let Setting::Value { name, value } = self {
+            for argument in &mut config.node_args {
+                *argument = argument.replace(&format!("{{{name}}}"), value);
+            }
+        }
+        config
+    }
+
+    /// Returns the configuration that runs the program of `config` with this setting.
+    pub(super) fn apply(&self, config: &TestConfig) -> TestConfig {
+        let mut config = self.fill_in(config);
+        match self {
+            Setting::Timers(scale) => config.timer_scale = Some(*scale),
+            Setting::Value { name, value } => {
+                let mut program = config.program().to_owned();
+                // `env` would search the PATH for a bare name.
+                if program.components().count() == 1 {
+                    program = Path::new(".").join(program);
+                }
+                let words = [format!("{name}={value}"), program.display().to_string()];
+                config.node_args.splice(..0, words);
+                config.bin = Some(ENV_PROGRAM.into());
+            }
+        }
+        config
+    }
+}
+
+impl fmt::Display for Setting {
+    /// Writes `timers ×0.5`, or a shell's assignment such as `FANOUT=3`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Setting::Timers(_) => write!(f, "timers {}", self.label()),
+            Setting::Value { name, value } => write!(f, "{name}={}", shell_quote(value)),
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! Words the answer of `eddy tune`, and chooses the lesson and the command that follow it.
+
+use eddy_harness::text::{list, rounded};
+
+use super::TuningReport;
+use crate::results::{Bench, Metric, format_metric_value};
+use crate::tuning::{Answer, Setting, Status, Trial};
+use crate::views::command_for_program;
+use crate::views::lessons::section_for;
+
+/// Half the interval explains at most twice the messages. Growth beyond that by this ratio is more
+/// than the differences between seeds.
+const EXCESS_GROWTH_MIN: f64 = 1.15;
+
+impl TuningReport<'_> {
+    pub(super) fn answer_text(&self) -> String {
+        let name = self.tuning.target.short_name();
+        let no_difference = self
+            .tuning
+            .makes_no_difference()
+            .then(|| self.no_difference());
+        let sentences = match self.tuning.answer() {
+            Answer::AlreadyMeets(trial) => [
+                no_difference,
+                Some(format!(
+                    "Your program already meets {name}, with {}.",
+                    cost(trial)
+                )),
+            ],
+            // Among values that make no difference, the choice would be arbitrary.
+            Answer::Change(trial) if no_difference.is_some() && self.all_trials_meet() => [
+                no_difference,
+                Some(format!(
+                    "Every value meets {name}, with about {}.",
+                    cost(trial)
+                )),
+            ],
+            Answer::Change(trial) => [
+                Some(match &trial.setting {
+                    Setting::Timers(scale) => {
+                        format!("Make your timers about {scale} times as long.")
+                    }
+                    setting => format!("Use {setting}."),
+                }),
+                Some(format!("That meets {name} with {}.", cost(trial))),
+            ],
+            Answer::NoneMeets(closest) if no_difference.is_some() => [
+                no_difference,
+                Some(format!("It misses {name}: {}.", self.misses(closest))),
+            ],
+            Answer::NoneMeets(closest) => [
+                Some(format!("None of {} meets {name}.", self.tried_settings())),
+                Some(self.obstacle(closest)),
+            ],
+            Answer::Fails(trial) => [Some(self.failure(trial)), None],
+            Answer::NoLimits => [
+                no_difference,
+                Some(format!(
+                    "Test {name} has no limits on messages or latency, so the choice is yours."
+                )),
+            ],
+            Answer::Interrupted => [
+                Some("Interrupted before the search had an answer.".to_owned()),
+                None,
+            ],
+        };
+        Vec::from_iter(sentences.into_iter().flatten()).join(" ")
+    }
+
+    fn all_trials_meet(&self) -> bool {
+        self.tuning
+            .trials
+            .iter()
+            .all(|trial| trial.meets(&self.tuning.target))
+    }
+
+    fn no_difference(&self) -> String {
+        match &self.tuning.parameter {
+            None => "Timers make no difference to this program.".to_owned(),
+            Some(parameter) => format!(
+                "{0} makes no difference to this program. Does it read that variable, or have {{{0}}} in its arguments?",
+                parameter.name
+            ),
+        }
+    }
+
+    fn tried_settings(&self) -> String {
+        match (&self.tuning.parameter, &self.tuning.trials[..]) {
+            (None, [first, .., last]) => format!(
+                "the factors from {} to {}",
+                first.setting.scale(),
+                last.setting.scale()
+            ),
+            _ => format!("these values of {}", self.subject()),
+        }
+    }
+
+    /// Says which limits stand in the way.
+    fn obstacle(&self, closest: &Trial) -> String {
+        let usages = || {
+            self.tuning
+                .trials
+                .iter()
+                .filter_map(|trial| trial.usage(&self.tuning.target))
+        };
+        let mut fast_usages = usages().filter(|usage| usage.latency <= 1.0).peekable();
+        let is_trade_off = fast_usages.peek().is_some()
+            && fast_usages.all(|usage| usage.messages > 1.0)
+            && usages().any(|usage| usage.messages <= 1.0);
+        let trade_off = if is_trade_off {
+            "Those that are fast enough send too many messages. "
+        } else {
+            ""
+        };
+        format!(
+            "{trade_off}The closest is {}: {}.",
+            closest.setting.label(),
+            self.misses(closest)
+        )
+    }
+
+    /// Lists the limits that a trial misses, or else says why it is inconclusive.
+    fn misses(&self, trial: &Trial) -> String {
+        let result = trial.result.for_suite(&self.tuning.target);
+        let names = [
+            ("msgs/op", ""),
+            ("the median latency", " ms"),
+            ("the maximum latency", " ms"),
+        ];
+        let misses: Vec<String> = Metric::MAIN
+            .iter()
+            .zip(names)
+            .filter_map(|(metric, (name, unit))| {
+                let limit = *result.suite.limits.get(metric)?;
+                let value = result.worst(metric).filter(|value| *value > limit)?;
+                Some(format!(
+                    "{name} is {}{unit} (limit {limit})",
+                    format_metric_value(metric, value)
+                ))
+            })
+            .collect();
+        match result.assessment().reason() {
+            Some(reason) if misses.is_empty() => reason.trim_end_matches('.').to_owned(),
+            _ => list(misses),
+        }
+    }
+
+    fn failure(&self, trial: &Trial) -> String {
+        let problem = match trial.status() {
+            _ if self.tuning.parameter.is_some() => {
+                &format!("fails with every value of {}", self.subject())
+            }
+            Status::Storm => "floods the network, and longer timers did not help",
+            Status::Timeouts => "lets requests time out with its timers unchanged",
+            Status::Inconclusive => "gives no result with its timers unchanged",
+            Status::Failed | Status::Measured => "fails with its timers unchanged",
+        };
+        format!("Your program {problem}. Fix that first.")
+    }
+
+    /// Says how the experiment differs from an edit of one interval.
+    pub(super) fn timeout_note(&self) -> Option<String> {
+        let tuning = self.tuning;
+        if tuning.parameter.is_some()
+            || tuning.makes_no_difference()
+            || matches!(tuning.answer(), Answer::Fails(_) | Answer::Interrupted)
+        {
+            return None;
+        }
+        let subject = if self.job.bench == Bench::Simulated {
+            "Timeouts"
+        } else {
+            "Timeouts and CPU time"
+        };
+        let effect = match self.trial_with_excess_messages() {
+            Some(trial) => format!(
+                ", which may explain the jump in messages at {}",
+                trial.setting.label()
+            ),
+            None => String::new(),
+        };
+        Some(format!(
+            "{subject} scale too{effect}. To vary only one interval, use --parameter."
+        ))
+    }
+
+    /// Returns the longest factor below 1 at which messages grow faster than the timers shrink.
+    fn trial_with_excess_messages(&self) -> Option<&Trial> {
+        let scaled_cost = |trial: &Trial| {
+            Some(trial.result.worst(&Metric::MsgsPerOp)? * trial.setting.scale().factor())
+        };
+        self.tuning.trials.windows(2).rev().find_map(|pair| {
+            let (shorter, longer) = (&pair[0], &pair[1]);
+            let has_excess = scaled_cost(shorter)? > EXCESS_GROWTH_MIN * scaled_cost(longer)?;
+            (has_excess && shorter.setting.scale().factor() < 1.0).then_some(shorter)
+        })
+    }
+
+    /// Returns the section of the lesson with a design that meets the limits.
+    pub(super) fn lesson(&self) -> Option<String> {
+        let Answer::NoneMeets(closest) = self.tuning.answer() else {
+            return None;
+        };
+        // The earlier challenge comes first, because the lesson's sections build on each other.
+        self.suites.iter().find_map(|suite| {
+            let result = closest.result.for_suite(suite);
+            Some(section_for(&result, &result.runs[0])?.link.to_owned())
+        })
+    }
+
+    pub(super) fn next_command(&self) -> Option<String> {
+        let (trial, comment) = match self.tuning.answer() {
+            Answer::Change(trial) => (trial, "after your edit"),
+            Answer::Fails(trial) => (trial, "explains the failure"),
+            _ => return None,
+        };
+        let config = trial.setting.fill_in(&self.job.spec.config);
+        let test = format!("test {}", self.tuning.target.short_name());
+        let command = command_for_program(self.job.bench, &test, &config);
+        Some(match &trial.setting {
+            Setting::Timers(_) => format!("{command}  # {comment}"),
+            assignment => format!("{assignment} {command}"),
+        })
+    }
+}
+
+/// Rounds a trial's msgs/op to the digits that an edit can be expected to reproduce.
+fn cost(trial: &Trial) -> String {
+    let value = trial.result.worst(&Metric::MsgsPerOp).unwrap_or_default();
+    let decimals = if value < 10.0 { 2 } else { 1 };
+    format!("{} msgs/op", rounded(value, decimals))
+}

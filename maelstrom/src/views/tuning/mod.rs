@@ -1,0 +1,208 @@
+//! Formats the result of `eddy tune` as text or JSON. The text fits into 80 columns and 24 lines,
+//! and ends with the answer.
+
+mod answer;
+mod curves;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use eddy_harness::text::shortened;
+use serde_json::{Value as Json, json};
+
+use super::describe_conditions;
+use super::ranking::{assessment_mark, limit_cells, metrics_to_json, title};
+use crate::results::{Metric, SuiteResult, bytes_per_op, format_metric_or_dash};
+use crate::scheduler::Job;
+use crate::suite::Suite;
+use crate::table::{Table, align_columns, wrap_text};
+use crate::tuning::{Answer, Setting, Status, Trial, Tuning, has_trade_off};
+pub use curves::broadcast_lesson_chart;
+
+/// A longer name or value of a parameter would break the table's rows.
+const LABEL_CHARS_MAX: usize = 18;
+
+/// The result of a search.
+pub struct TuningReport<'a> {
+    pub tuning: &'a Tuning,
+    /// The suites that share the test, such as 3d and 3e.
+    pub suites: &'a [Suite],
+    /// The test of the unchanged program.
+    pub job: &'a Job,
+}
+
+impl TuningReport<'_> {
+    /// Returns the table and the answer. `chart` is the file that the chart was written to.
+    pub fn to_text(&self, chart: Option<&Path>) -> String {
+        let mut text = String::new();
+        if !self.tuning.trials.is_empty() {
+            text += &format!(
+                "{}\n{}",
+                wrap_text(&self.title(), ""),
+                self.table().to_text()
+            );
+            let comparison = self.comparison().map(|comparison| comparison.to_string());
+            for note in comparison.into_iter().chain(self.caveat()) {
+                text += &format!("{}\n", wrap_text(&note, ""));
+            }
+            if let Some(chart) = chart {
+                text += &format!("Chart: {}\n", chart.display());
+            }
+            text.push('\n');
+        }
+        for paragraph in [self.answer_text()].into_iter().chain(self.timeout_note()) {
+            text += &format!("{}\n", wrap_text(&paragraph, ""));
+        }
+        let footer: Vec<Vec<String>> = [("lesson:", self.lesson()), ("next:", self.next_command())]
+            .into_iter()
+            .filter_map(|(label, value)| Some(vec![label.to_owned(), value?]))
+            .collect();
+        text += &align_columns(&footer);
+        text.trim_end().to_owned()
+    }
+
+    pub fn to_json(&self, chart: Option<&Path>) -> Json {
+        let tuning = self.tuning;
+        let (finding, choice) = match tuning.answer() {
+            Answer::AlreadyMeets(trial) => ("already-meets", Some(trial)),
+            Answer::Change(trial) => ("change", Some(trial)),
+            Answer::NoneMeets(_) => ("none-meets", None),
+            Answer::Fails(_) => ("fails", None),
+            Answer::NoLimits => ("no-limits", None),
+            Answer::Interrupted => ("interrupted", None),
+        };
+        json!({
+            "test": tuning.target.short_name(),
+            "bench": self.job.bench.name(),
+            "parameter": tuning.parameter.as_ref().map(|parameter| &parameter.name),
+            "finding": finding,
+            "choice": choice.map(|trial| setting_to_json(&trial.setting)),
+            "no-difference": tuning.makes_no_difference(),
+            "answer": self.answer_text(),
+            "caveat": self.caveat(),
+            "lesson": self.lesson(),
+            "next": self.next_command(),
+            "comparison": self.comparison(),
+            "chart": chart.map(Path::to_string_lossy),
+            "rows": Json::from_iter(tuning.trials.iter().map(|trial| self.trial_to_json(trial))),
+        })
+    }
+
+    fn trial_to_json(&self, trial: &Trial) -> Json {
+        let result = trial.result.for_suite(&self.tuning.target);
+        let run = &result.runs[result.notable_run_index().unwrap_or(0)];
+        let meets = self
+            .suites
+            .iter()
+            .map(|suite| (suite.short_name(), trial.meets(suite)));
+        json!({
+            "setting": setting_to_json(&trial.setting),
+            "status": status_name(trial.status()),
+            "runs": result.runs.len(),
+            "metrics": metrics_to_json(&result),
+            "meets": Json::from_iter(meets),
+            "reason": result.assessment().reason(),
+            "replay": run.replay_command,
+        })
+    }
+
+    fn title(&self) -> String {
+        let mut conditions = describe_conditions(&self.job.spec);
+        if let Some(topology) = self.job.spec.config.workload_options.get("topology") {
+            conditions += &format!(", {topology}");
+        }
+        title(self.suites, &conditions)
+    }
+
+    /// Returns the name of what varies.
+    fn subject(&self) -> &str {
+        self.tuning
+            .parameter
+            .as_ref()
+            .map_or("timers", |parameter| &parameter.name)
+    }
+
+    fn table(&self) -> Table {
+        let metrics = [&Metric::MAIN[..], &[bytes_per_op()]].concat();
+        let mut header = vec![format!("  {}", shortened(self.subject(), LABEL_CHARS_MAX))];
+        header.extend(metrics.iter().map(|metric| metric.name().to_owned()));
+        header.push("worst of".to_owned());
+        let numeric_columns = 1..header.len();
+        header.extend(
+            self.suites
+                .iter()
+                .map(|suite| suite.challenge.as_deref().unwrap_or("passes").to_owned()),
+        );
+        let mut table = Table::new(header).with_numeric_columns(numeric_columns);
+        for trial in &self.tuning.trials {
+            table.push(self.row(trial, &metrics));
+        }
+        for suite in self.suites.iter().filter(|suite| has_trade_off(suite)) {
+            let label = format!("  {}'s limit", suite.short_name());
+            table.push([label].into_iter().chain(limit_cells(suite)));
+        }
+        table
+    }
+
+    fn row(&self, trial: &Trial, metrics: &[Metric]) -> Vec<String> {
+        let marker = match self.tuning.answer() {
+            Answer::AlreadyMeets(choice) | Answer::Change(choice)
+                if choice.setting == trial.setting =>
+            {
+                '→'
+            }
+            _ => ' ',
+        };
+        let mut cells = vec![format!(
+            "{marker} {}",
+            shortened(&trial.setting.label(), LABEL_CHARS_MAX)
+        )];
+        if trial.status() != Status::Measured {
+            cells.push(status_name(trial.status()).to_owned());
+            return cells;
+        }
+        let result = &trial.result;
+        cells.extend(
+            metrics
+                .iter()
+                .map(|metric| format_metric_or_dash(metric, result.worst(metric))),
+        );
+        cells.push(result.runs.len().to_string());
+        cells.extend(
+            self.suites
+                .iter()
+                .map(|suite| assessment_mark(result, suite).to_owned()),
+        );
+        cells
+    }
+
+    fn caveat(&self) -> Option<String> {
+        let low_rate = self.tuning.measured_trials().find_map(|trial| {
+            let rate = trial.result.actual_rate_if_low()?;
+            Some(format!(
+                "At {}, the clients reached only {rate:.0} ops/s, which distorts msgs/op.",
+                trial.setting.label()
+            ))
+        });
+        SuiteResult::overload_caveat(self.tuning.trials.iter().map(|trial| &trial.result))
+            .or(low_rate)
+    }
+}
+
+fn status_name(status: Status) -> &'static str {
+    match status {
+        Status::Measured => "measured",
+        Status::Storm => "storms",
+        Status::Failed => "fails",
+        Status::Timeouts => "times out",
+        Status::Inconclusive => "no result",
+    }
+}
+
+fn setting_to_json(setting: &Setting) -> Json {
+    match setting {
+        Setting::Timers(scale) => json!(scale.factor()),
+        Setting::Value { value, .. } => json!(value),
+    }
+}

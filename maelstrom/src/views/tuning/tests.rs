@@ -1,0 +1,134 @@
+use expect_test::expect;
+
+use super::*;
+use crate::Workbench;
+use crate::results::Reference;
+use crate::scheduler::Task;
+use crate::spec::own_program_name;
+use crate::tuning::tests::{batches, crash, run, search, storm};
+
+/// Returns the output, after checking that it fits into 80 by 24 with a prompt.
+fn text(tuning: &Tuning) -> String {
+    let task = Task::new(
+        tuning.target.clone(),
+        Path::new("./node"),
+        &Workbench::new(),
+    )
+    .unwrap();
+    let report = TuningReport {
+        tuning,
+        suites: &Reference::ranked_suites("3d", "tuning").unwrap(),
+        job: &Job::simulated(&task).unwrap(),
+    };
+    let text = report
+        .to_text(Some(Path::new("chart.svg")))
+        .replace(&own_program_name(), "eddy");
+    assert!(report.table().width() <= 80, "{text}");
+    assert!(textwrap::wrap(&text, 80).len() < 24, "{text}");
+    text
+}
+
+#[test]
+fn table_ends_with_the_factor_to_apply() {
+    let tuning = search(None, |factor, _| match factor {
+        4.0 => crash(),
+        _ => batches(11.0, factor),
+    });
+    expect![[r#"
+        Challenges 3d and 3e (broadcast): 25 nodes, 100 ops/s, 100 ms per hop
+          timers      msgs/op  median ms  max ms  bytes/op  worst of  3d  3e
+          ×0.25         44.00        225     350         –         1  ✗   ✗
+        → ×0.4          27.50        300     500         –         3  ✓   ✗
+          ×0.5          22.00        350     600         –         1  ✓   ✗
+          ×1            11.00        600    1100         –         1  ✗   ✓
+          ×2             5.50       1100    2100         –         1  ✗   ✗
+          ×4            fails
+          3d's limit     ≤ 30      ≤ 400   ≤ 600
+          3e's limit     ≤ 20     ≤ 1000  ≤ 2000
+        At a median near 300 ms, you send 27.50 msgs/op and our one-file solution 1.06.
+        Chart: chart.svg
+
+        Make your timers about 0.4 times as long. That meets 3d with 27.5 msgs/op.
+        Timeouts scale too. To vary only one interval, use --parameter.
+        next:  eddy test 3d --bin ./node  # after your edit"#]]
+    .assert_eq(&text(&tuning));
+}
+
+#[test]
+fn each_kind_of_program_gets_its_answer() {
+    let interrupted = Tuning {
+        is_interrupted: true,
+        ..search(None, |factor, _| batches(1.0, factor))
+    };
+    let tunings = [
+        search(None, |factor, _| batches(1.0, 0.3 * factor)),
+        search(None, |factor, _| batches(17.0, 3.0 * factor)),
+        search(None, |factor, _| {
+            run(2.0 / factor, 300.0, 800.0 + 100.0 * factor)
+        }),
+        search(None, |factor, _| {
+            batches(if factor < 0.6 { 30.0 } else { 10.0 }, factor)
+        }),
+        search(None, |_, _| run(54.0, 450.0, 800.0)),
+        search(None, |_, _| run(23.0, 180.0, 200.0)),
+        search(None, |_, _| crash()),
+        search(None, |_, _| storm()),
+        search(Some("MS=100,400,490,900"), |ms, _| {
+            batches(1.0, ms / 1000.0)
+        }),
+        search(Some("MS=1,2"), |_, _| batches(1.0, 0.3)),
+        search(Some("MS=1,2"), |_, _| crash()),
+        interrupted,
+    ];
+    let answers = tunings.map(|tuning| text(&tuning).split_once("\n\n").unwrap().1.to_owned());
+    expect![[r#"
+        Your program already meets 3d, with 3.33 msgs/op.
+        Timeouts scale too. To vary only one interval, use --parameter.
+
+        None of the factors from 0.1 to 4 meets 3d. Those that are fast enough send too many messages. The
+        closest is ×0.2: the median latency is 400 ms (limit 400) and the maximum latency is 700 ms (limit
+        600).
+        Timeouts scale too. To vary only one interval, use --parameter.
+        lesson:  challenges/broadcast/README.md#4-star
+
+        None of the factors from 0.1 to 4 meets 3d. The closest is ×0.1: the maximum latency is 810 ms
+        (limit 600).
+        Timeouts scale too. To vary only one interval, use --parameter.
+        lesson:  challenges/broadcast/README.md#4-star
+
+        None of the factors from 0.5 to 4 meets 3d. Those that are fast enough send too many messages. The
+        closest is ×0.6: the maximum latency is 700 ms (limit 600).
+        Timeouts scale too, which may explain the jump in messages at ×0.5. To vary only one interval, use
+        --parameter.
+        lesson:  challenges/broadcast/README.md#4-star
+
+        Timers make no difference to this program. It misses 3d: msgs/op is 54.00 (limit 30), the median
+        latency is 450 ms (limit 400) and the maximum latency is 800 ms (limit 600).
+        lesson:  challenges/broadcast/README.md#4-star
+
+        Timers make no difference to this program. Your program already meets 3d, with 23 msgs/op.
+
+        Your program fails with its timers unchanged. Fix that first.
+        next:  eddy test 3d --bin ./node  # explains the failure
+
+        Your program floods the network, and longer timers did not help. Fix that first.
+        next:  eddy test 3d --bin ./node  # explains the failure
+
+        Use MS=400. That meets 3d with 2.5 msgs/op.
+        next:  MS=400 eddy test 3d --bin ./node
+
+        MS makes no difference to this program. Does it read that variable, or have {MS} in its arguments?
+        Every value meets 3d, with about 3.33 msgs/op.
+        next:  MS=1 eddy test 3d --bin ./node
+
+        Your program fails with every value of MS. Fix that first.
+        next:  MS=1 eddy test 3d --bin ./node
+
+        Interrupted before the search had an answer."#]].assert_eq(&answers.join("\n\n"));
+}
+
+#[test]
+fn curves_are_not_compared_without_points_of_equal_latency() {
+    let tuning = search(None, |_, _| run(12.0, 50.0, 100.0));
+    assert!(!text(&tuning).contains("one-file"));
+}
