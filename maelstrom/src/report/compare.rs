@@ -470,7 +470,10 @@ fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
             let value = |run: &ComparedRun| run.stored.metric(metric);
             numeric_row(metric.name(), runs.iter().map(value))
         });
-    let operations = |run: &ComparedRun| Some(run.history.pairs().count() as f64);
+    let operations = |run: &ComparedRun| match run.stored.operations {
+        Some(count) if run.history.is_empty() => Some(count as f64),
+        _ => Some(run.history.pairs().count() as f64),
+    };
     let operations = numeric_row("operations", runs.iter().map(operations));
     operations.into_iter().chain(rows).collect()
 }

@@ -344,7 +344,7 @@ fn name_of_a_test_means_its_latest_run() {
     assert_output(dir.eddy("traffic 3e"), 0, &["Test 3e:"]);
     assert_output(dir.eddy("analyze 3e"), 0, &["T000003"]);
     for arguments in ["analyze broadcast", "traffic broadcast", "traffic 3"] {
-        assert_output(dir.eddy(arguments), 0, &["msgs/op"]);
+        assert_output(dir.eddy(arguments), 0, &["broadcast, 2 nodes"]);
     }
     assert_output(dir.eddy("messages 3e"), 0, &["read_ok"]);
     assert_output(dir.eddy("export history 3e"), 0, &["invoke"]);

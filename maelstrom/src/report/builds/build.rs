@@ -210,10 +210,14 @@ impl Build {
         }
     }
 
-    /// Returns the request rate that each run reached, in ops/s.
+    /// Returns the request rate that each run reached, in ops/s, if its length is known.
     pub(super) fn rates(&self) -> Vec<f64> {
         let rate = |run: &Measurement| run.operations as f64 / run.record.time_limit_s;
-        self.sample.iter().map(rate).collect()
+        self.sample
+            .iter()
+            .map(rate)
+            .filter(|rate| rate.is_finite())
+            .collect()
     }
 
     /// Returns the simulated runs with these seeds, if the build has all of them.

@@ -208,6 +208,9 @@ fn changes_to_json(contrast: Contrast<'_>, metrics: &[Metric]) -> Json {
 
 /// Returns the program, the test, the harness and the time of the latest run.
 fn describe(build: &Build) -> String {
+    if !build.has_known_test() {
+        return "saved results".to_owned();
+    }
     let record = build.record();
     let test = SuiteTag::format_names(build.tags()).unwrap_or(record.workload.clone());
     let parts = [

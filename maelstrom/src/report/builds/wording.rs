@@ -116,6 +116,9 @@ impl Contrast<'_> {
 
     /// States the request rates, unless they differ only by chance.
     pub fn rate_sentence(self) -> Option<String> {
+        if !self.builds().into_iter().all(Build::has_known_test) {
+            return None;
+        }
         let rates = self.builds().map(|build| mean(&build.rates()));
         let [before, after] = rates.map(format_rate);
         let has_cause =
@@ -150,7 +153,8 @@ impl Contrast<'_> {
         let baseline = self.baseline;
         let build = self.build;
         let mut caveats = Vec::from_iter(self.note_on_versions());
-        if baseline.bench() != build.bench() {
+        if baseline.bench() != build.bench() && self.builds().into_iter().all(Build::has_known_test)
+        {
             caveats.push(format!(
                 "The harness differs: {} ran {}, and {} {}. That alone changes the metrics.",
                 baseline.name(),
