@@ -6,11 +6,16 @@
 
 use std::collections::BTreeSet;
 
+use glomers::ErrorCode;
+use serde_json::Value as Json;
+
 use crate::check::silence::is_timeout;
 use crate::check::stats::NEVER_OK;
 use crate::check::{Breach, Results};
 use crate::ending::{has_anomaly, has_only_missing_values, proofs};
 use crate::history::{History, Kind, Operation};
+use crate::text::list;
+use crate::trace::{EndpointRole, MessageTable, role};
 use crate::warning::{RecoveryStatus, Warning, WarningKind};
 
 impl Results {
@@ -36,6 +41,23 @@ impl Results {
         self.breach = Some(Breach {
             explains_run,
             ..Breach::new(kind, &text)
+        });
+    }
+
+    /// Looks for types of request that have no handler, unless the run has another breach.
+    pub(crate) fn find_missing_handlers(&mut self, history: &History, table: &MessageTable) {
+        let types = unsupported_types(table);
+        if types.is_empty() || self.breach.is_some() {
+            return;
+        }
+        let kind = WarningKind::ErrorReply;
+        self.breach = Some(Breach {
+            kind,
+            headline: format!(
+                "The node has no handler for {}: every reply was error 10 (not-supported).",
+                list(types)
+            ),
+            explains_run: self.failures_follow_from(kind, &self.workload_failures(), history),
         });
     }
 
@@ -69,6 +91,28 @@ impl Results {
         }
         self.breach = Some(breach);
     }
+}
+
+/// Returns the types of the clients' requests to which every reply was the error `not-supported`.
+fn unsupported_types(table: &MessageTable) -> Vec<String> {
+    let mut refused = BTreeSet::new();
+    let mut handled = BTreeSet::new();
+    for request in &table.rows {
+        if let Some(reply) = request.answer
+            && !handled.contains(&request.kind)
+            && role(&table.endpoints[request.src]) == EndpointRole::Client
+        {
+            let body: Json = table.body(&table.rows[reply]).parse().unwrap_or_default();
+            match body["code"].as_i64().map(ErrorCode::from) {
+                Some(ErrorCode::NotSupported) => refused.insert(request.kind),
+                _ => handled.insert(request.kind),
+            };
+        }
+    }
+    refused
+        .difference(&handled)
+        .map(|&kind| table.kinds[kind].clone())
+        .collect()
 }
 
 /// Returns the first warning of the most important kind of breach.

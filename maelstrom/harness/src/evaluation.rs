@@ -172,6 +172,9 @@ impl RunTrace {
     fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replayer<'_>>) {
         // A stored run is checked without its warnings.
         results.find_breach(run.history, run.warnings);
+        if let Some(table) = self.complete_messages() {
+            results.find_missing_handlers(run.history, table);
+        }
         if !results.is_explained_by_breach() {
             results.explain_anomaly(run.workload, run.history, self.complete_messages(), replay);
         }
@@ -205,10 +208,12 @@ impl RunTrace {
         let is_cause_unsettled =
             lacks_progress || results.cause_name().is_none() || results.has_open_ended_cause();
         if is_cause_unsettled && !results.is_interrupted() && !results.is_explained_by_breach() {
-            if let Some(messages) = &all_messages {
+            if let Some(messages) = &all_messages
+                && !results.has_spent_budget()
+            {
                 results.revise_anomaly(run, messages);
             }
-            if lacks_progress {
+            if lacks_progress && !results.has_spent_budget() {
                 results.explain_other_failure(run, &whole);
             }
             results.find_facts(run.workload, &whole);

@@ -244,7 +244,7 @@ impl Results {
         );
         let has_facts_and_busy_calls = !self.facts.is_empty() && !stacks.has_only_idle_calls();
         let has_stopped = self.has_ignored_peer || has_stall_cause || has_facts_and_busy_calls;
-        if stacks.looks_idle && !has_stopped {
+        if (stacks.looks_idle && !has_stopped) || self.is_explained_by_breach() {
             Vec::new()
         } else {
             stacks.lines()

@@ -4,10 +4,13 @@
 use std::fmt;
 use std::io::Write;
 
+use crate::screen::Stream;
 use crate::terminal::escaped;
 
-/// Prints a line to stderr, ignoring write errors. Control characters are [`escaped`].
+/// Prints a line to stderr, ignoring write errors. Control characters are [`escaped`], and a terminal gets
+/// the line wrapped.
 pub fn eprint_line(line: impl fmt::Display) {
+    let line = Stream::Stderr.fit(&escaped(&line.to_string()));
     // Use a single write, so that lines from different threads do not interleave.
-    let _ = std::io::stderr().write_all(escaped(&format!("{line}\n")).as_bytes());
+    let _ = std::io::stderr().write_all(format!("{line}\n").as_bytes());
 }

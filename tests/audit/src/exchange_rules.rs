@@ -18,10 +18,11 @@ const REACTION_US: i64 = 50_000;
 
 type Duty = fn(&Exchange<'_>) -> bool;
 
-const DUTIES: [(&str, Duty); 4] = [
+const DUTIES: [(&str, Duty); 5] = [
     ("keep the order of the record", keeps_order),
     ("show the times in its headline", shows_times),
     ("show the faults of its story", shows_faults),
+    ("show the partition behind each drop", shows_partitions),
     ("show the blamed link", shows_link),
 ];
 
@@ -246,6 +247,29 @@ fn shows_faults(exchange: &Exchange<'_>) -> bool {
                 times.extend(line["time-ms"].as_f64());
                 times.iter().any(|time| (time - at_ms).abs() <= 0.501)
             })
+        })
+}
+
+/// A partition may begin while a message is on its way, but cannot have ended before it was sent.
+fn shows_partitions(exchange: &Exchange<'_>) -> bool {
+    let text = |event: &Json| event["text"].as_str().unwrap().to_owned();
+    let Some(drop) = exchange
+        .events
+        .iter()
+        .rfind(|event| text(event).contains("dropped by a partition"))
+    else {
+        return true;
+    };
+    let sent_ms = drop["time-ms"].as_f64().unwrap();
+    exchange
+        .events
+        .iter()
+        .map(text)
+        .filter(|line| line.contains("partition began"))
+        .any(|line| {
+            times_in(&line)
+                .iter()
+                .all(|end_ms| sent_ms <= end_ms + 0.501)
         })
 }
 

@@ -2,11 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
+use crate::screen::{LINE_WIDTH, wrap};
 use crate::text::shell_quote;
 use crate::trace::LogLine;
-
-/// The number of columns that a line may have.
-const LINE_WIDTH: usize = 100;
 
 /// The blank space below the time of a line.
 const INDENT: &str = "            ";
@@ -46,39 +44,22 @@ pub(crate) struct ExchangeEvent {
 
 impl ExchangeEvent {
     /// Returns the line that stands for `count` events.
-    pub fn gap(at_us: i64, count: usize, words: &str) -> ExchangeEvent {
+    pub fn gap(at_us: i64, count: usize) -> ExchangeEvent {
         ExchangeEvent {
             at_us,
-            text: format!("… {count} {words}"),
+            text: format!("… {count} more"),
             message: None,
             omitted: count,
         }
     }
 
-    /// Returns the event as the console shows it.
-    pub fn lines(&self) -> Vec<String> {
+    /// Returns the event as one line.
+    pub fn line(&self) -> String {
         match self.omitted {
-            0 => wrap_event(&format!(
-                "{:>8.3} s  {}",
-                self.at_us as f64 / 1e6,
-                self.text
-            )),
-            _ => vec![format!("{INDENT}{}", self.text)],
+            0 => format!("{:>8.3} s  {}", self.at_us as f64 / 1e6, self.text),
+            _ => format!("{INDENT}{}", self.text),
         }
     }
-}
-
-/// Breaks a line that begins with a time, so that it fits a terminal.
-pub(crate) fn wrap_event(line: &str) -> Vec<String> {
-    // textwrap counts an arrow as two columns.
-    if line.chars().count() <= LINE_WIDTH {
-        return vec![line.to_owned()];
-    }
-    let options = textwrap::Options::new(LINE_WIDTH).subsequent_indent(INDENT);
-    textwrap::wrap(line, options)
-        .into_iter()
-        .map(String::from)
-        .collect()
 }
 
 impl Exchange {
@@ -89,12 +70,21 @@ impl Exchange {
 
     /// Returns a heading and the events in lines of at most 100 columns, or nothing if the exchange is empty.
     pub fn lines(&self) -> Vec<String> {
+        wrap(&self.unwrapped_lines().join("\n"), LINE_WIDTH)
+            .lines()
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// Like [`lines`](Exchange::lines), with one line for each event.
+    #[doc(hidden)]
+    pub fn unwrapped_lines(&self) -> Vec<String> {
         if self.is_empty() {
             return Vec::new();
         }
-        let mut lines = wrap_event(&self.heading);
-        lines.extend(self.events.iter().flat_map(ExchangeEvent::lines));
-        lines.extend(self.untimed.iter().flat_map(|line| wrap_event(line)));
+        let mut lines = vec![self.heading.clone()];
+        lines.extend(self.events.iter().map(ExchangeEvent::line));
+        lines.extend_from_slice(&self.untimed);
         lines
     }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
+use super::budget::Budget;
 use super::layout::Payload;
 use crate::trace::{EndpointRole, MessageTable, role};
 
@@ -46,7 +47,7 @@ pub(super) fn key_text(key: &Json) -> String {
 
 /// Returns one list of accesses for each combination of service and key. Each list is in the order in which the service
 /// received the requests.
-pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
+pub(super) fn group_by_key(table: &MessageTable, budget: &Budget) -> Vec<Vec<Access>> {
     let mut accesses_by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
     for (request, row) in table.rows.iter().enumerate() {
         let [_, receiver] = table.ends(row);
@@ -87,14 +88,14 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     let mut accesses: Vec<Vec<Access>> = accesses_by_key.into_values().collect();
     for key_accesses in &mut accesses {
         key_accesses.sort_by_key(|access| (table.rows[access.request].received_us, access.reply));
-        mark_write_backs(table, key_accesses);
+        mark_write_backs(table, key_accesses, budget);
     }
     accesses
 }
 
 /// Marks as a read each write to `seq-kv` that stores the value which its node has just read. Such a write may also have
 /// replaced a newer value. It remains a write if the key is accessed again, and that newer value is never read.
-fn mark_write_backs(table: &MessageTable, accesses: &mut [Access]) {
+fn mark_write_backs(table: &MessageTable, accesses: &mut [Access], budget: &Budget) {
     let mut previous_by_node: BTreeMap<usize, usize> = BTreeMap::new();
     let mut latest_write: Option<usize> = None;
     for index in 0..accesses.len() {
@@ -111,7 +112,11 @@ fn mark_write_backs(table: &MessageTable, accesses: &mut [Access]) {
         let survives = |write: usize| {
             let is_read_of_it =
                 |other: &Access| other.is_read && other.value == accesses[write].value;
-            later.is_empty() || later.iter().any(is_read_of_it)
+            later.is_empty()
+                || later
+                    .iter()
+                    .take_while(|_| budget.spend(1))
+                    .any(is_read_of_it)
         };
         if is_write_back && latest_write.is_some_and(survives) {
             accesses[index].is_read = true;

@@ -162,6 +162,12 @@ impl Attribution<'_> {
 
     /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.
     pub fn explain(mut self, anomaly: &str, claim: &str) -> Diagnosis {
+        if self.draft.records.budget.is_spent() {
+            self.evidence = Some(Evidence::SearchTooLong);
+            if self.cause.take().is_some() {
+                self.clause = None;
+            }
+        }
         if MISSING_VALUE_ANOMALIES.contains(&anomaly) || STALL_ANOMALIES.contains(&anomaly) {
             self.draft.start_at_first_failure();
         }

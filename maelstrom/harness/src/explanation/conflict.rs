@@ -57,8 +57,8 @@ fn add_report(draft: &mut Draft<'_>, report: &Report) -> Option<usize> {
     let mut event = None;
     for row in &received[received.len().saturating_sub(MESSAGES_PER_REPORT)..] {
         let body = records.quote(row);
-        let text = format!("{node} received {body} from {}.", table.ends(row)[0]);
-        event = Some(draft.add_message(row, Tone::Plain, &table.kinds[row.kind], text));
+        event =
+            Some(draft.add_message_with_default_text(row, Tone::Plain, records.kind(row), &body));
     }
     let event = event?;
     draft.append_to_event(event, &format!(", and then reported {}", report.content));

@@ -299,9 +299,8 @@ impl<'a> Draft<'a> {
         event
     }
 
-    /// Adds an event and a mark for a fault. If the explanation involves a message that a partition or a kill blocked,
-    /// `blocked_link` holds that message's sender and receiver.
-    pub fn add_fault(&mut self, fault: &FaultInterval, blocked_link: Option<[&str; 2]>) {
+    /// Adds an event and a mark for a fault. If it is a kill, `victim` may single out one of its nodes.
+    pub fn add_fault(&mut self, fault: &FaultInterval, victim: Option<&str>) {
         if self
             .events
             .iter()
@@ -309,19 +308,14 @@ impl<'a> Draft<'a> {
         {
             return;
         }
-        let (text, nodes) = match (&*fault.name, blocked_link) {
-            ("partition", Some([a, b])) => {
-                (format!("A partition separated {a} from {b}."), blocked_link)
-            }
-            ("kill", Some([_, node])) => (format!("{node} was killed."), Some([node; 2])),
-            _ => (phrases::describe_fault(fault), None),
+        let victim = victim.filter(|_| fault.name == "kill");
+        let (text, shape) = match victim {
+            Some(node) => (format!("{node} was killed."), Shape::Cut),
+            None => (phrases::describe_fault(fault), Shape::Band),
         };
-        let place = nodes.map_or("all nodes", |[node, _]| node);
+        let place = victim.unwrap_or("all nodes");
         let event = self.add_event(fault.from, place, text, Record::Fault(fault.index));
-        let (shape, nodes) = match nodes {
-            Some(nodes) => (Shape::Cut, nodes),
-            None => (Shape::Band, [""; 2]),
-        };
+        let nodes = [victim.unwrap_or_default(); 2];
         let time_range = (fault.from, Some(fault.to));
         self.add_mark((event, Tone::Plain, &fault.name), shape, nodes, time_range);
     }
@@ -339,7 +333,7 @@ impl<'a> Draft<'a> {
     /// Adds the fault that dropped `message`, and returns that fault. Returns `None` if no fault dropped the message.
     pub fn add_fault_that_dropped(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
         let fault = self.records.fault_that_dropped(message)?;
-        self.add_fault(fault, Some(self.records.table.ends(message)));
+        self.add_fault(fault, Some(self.records.table.ends(message)[1]));
         Some(fault)
     }
 
@@ -373,13 +367,8 @@ impl<'a> Draft<'a> {
             .iter()
             .filter(|row| to_history_time(row.sent_us) <= last_operation_time)
         {
-            let type_name = &*records.table.kinds[message.kind];
-            let label = if type_name.is_empty() {
-                "a message"
-            } else {
-                type_name
-            };
-            let is_dropped = message.received_us.is_none() && message.fate.is_some();
+            let label = records.kind(message);
+            let is_dropped = message.is_dropped();
             let tone = if is_dropped { Tone::Wrong } else { Tone::Plain };
             self.add_message_with_default_text(message, tone, label, label);
         }
@@ -411,6 +400,32 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Finds the first partition that splits the lanes into two sides, sorts the lanes by side, and cuts between the
+    /// sides. Any other partition remains a band, because one line cannot show it.
+    fn divide_lanes(&mut self) {
+        let Timeline { lanes, marks, .. } = &mut self.timeline;
+        let split = marks.iter().enumerate().find_map(|(index, mark)| {
+            let record = self.events[mark.event].record;
+            let fault = self
+                .records
+                .faults
+                .iter()
+                .find(|fault| record == Record::Fault(fault.index))?;
+            Some((index, fault.sides(lanes)?))
+        });
+        let Some((cut, sides)) = split else { return };
+        let sorted = sides.concat();
+        for lane in marks.iter_mut().flat_map(|mark| &mut mark.lanes) {
+            *lane = sorted
+                .iter()
+                .position(|name| *name == lanes[*lane])
+                .unwrap_or(0);
+        }
+        *lanes = sorted;
+        marks[cut].shape = Shape::Cut;
+        marks[cut].lanes = [sides[0].len() - 1, sides[0].len()];
+    }
+
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
     /// `cause` (why).
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Diagnosis {
@@ -418,6 +433,14 @@ impl<'a> Draft<'a> {
         let is_small_run = self.records.history.pairs().nth(EVENTS_MAX).is_none();
         if self.picture.is_none() && is_small_run {
             self.add_messages_if_all_fit();
+        }
+        if self.picture.is_none() {
+            for row in Vec::from_iter(self.cited_rows()) {
+                if self.has_room_for(1) {
+                    self.add_fault_that_dropped(&self.records.table.rows[row]);
+                }
+            }
+            self.divide_lanes();
         }
         if self.subject.key.is_none() {
             self.timeline.value = self.subject.member.as_ref().map(ToString::to_string);

@@ -84,7 +84,7 @@ impl Records<'_> {
     }
 
     /// Returns the numbers in a name such as `n1/log/7/12`, without those of nodes. The first is the client's key.
-    fn numbers_in<'n>(&self, name: &'n str) -> impl Iterator<Item = &'n str> {
+    pub fn numbers_in<'n>(&self, name: &'n str) -> impl Iterator<Item = &'n str> {
         name.split(|c: char| !c.is_alphanumeric())
             .filter(|word| self.endpoint_index(word).is_none())
             .map(|word| word.trim_matches(char::is_alphabetic))

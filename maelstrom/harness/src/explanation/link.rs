@@ -7,8 +7,6 @@
 //!
 //! Without a link, an explanation may list the events, but it claims no connection between them.
 
-use std::time::Duration;
-
 use super::records::{Records, Row, to_history_time};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -22,22 +20,24 @@ impl Records<'_> {
 
     /// Returns whether at most one operation sent `value` for `key`.
     pub fn is_unique(&self, key: &Value, value: &Value) -> bool {
-        self.history
-            .clients()
-            .filter(|op| op.kind == Kind::Invoke)
-            .flat_map(|op| self.workload.effects(op))
-            .filter(|effect| effect.key == key && effect.value == value)
-            .nth(1)
-            .is_none()
+        self.budget.spend(self.history.len())
+            && self
+                .history
+                .clients()
+                .filter(|op| op.kind == Kind::Invoke)
+                .flat_map(|op| self.workload.effects(op))
+                .filter(|effect| effect.key == key && effect.value == value)
+                .nth(1)
+                .is_none()
     }
 
     /// Returns whether a node sent `message` while some of `requests` were open, and no other request was.
     pub fn is_sent_for(&self, message: Row, requests: &[Row]) -> bool {
-        let is_open = |request: &Row| self.is_open(*request, message);
-        requests.iter().any(is_open)
-            && (0..message)
-                .rev()
-                .filter(is_open)
+        requests
+            .iter()
+            .any(|&request| self.is_open(request, message))
+            && self
+                .open_requests(message)
                 .all(|request| requests.contains(&request))
     }
 
@@ -58,9 +58,7 @@ impl Records<'_> {
 
     fn open_requests_with_key(&self, message: Row, key: &Value) -> impl Iterator<Item = Row> {
         let key = key.to_plain_json().to_string();
-        (0..message)
-            .rev()
-            .filter(move |&row| self.is_open(row, message))
+        self.open_requests(message)
             .filter(move |&row| self.table.body(&self.table.rows[row]).contains(&key))
     }
 
@@ -70,44 +68,53 @@ impl Records<'_> {
             let message = &self.table.rows[row];
             (message.kind, self.table.data(message))
         };
-        (0..message)
-            .rev()
-            .filter(|&row| self.is_open(row, message) && content(row) == content(request))
+        self.open_requests(message)
+            .filter(|&row| content(row) == content(request))
             .eq([request])
     }
 
     /// Returns whether a node sent two messages for different requests: some were open at the first, and none of those
     /// was still open at the second.
     pub fn are_unrelated(&self, [first, second]: [Row; 2]) -> bool {
-        let mut open = (0..first)
-            .rev()
-            .filter(|&row| self.is_open(row, first))
-            .peekable();
+        let mut open = self.open_requests(first).peekable();
         open.peek().is_some() && open.all(|request| !self.is_open(request, second))
     }
 
-    /// Returns whether the sender of `message` had received `request`, and had not answered it yet. A client's request
-    /// without an answer is open until the client gives up. A node's message without an answer is not a request.
+    /// Returns the requests that were open when a node sent `message`.
+    pub fn open_requests(&self, message: Row) -> impl Iterator<Item = Row> {
+        let closing_rows = self.closing_rows.get_or_init(|| {
+            let running_maximum = |latest: &mut Row, request| {
+                *latest = self.closing_row(request).max(*latest);
+                Some(*latest)
+            };
+            self.table.rows.iter().scan(0, running_maximum).collect()
+        });
+        let rows = closing_rows.partition_point(|&closing| closing <= message)..message;
+        let is_affordable = self.budget.spend(rows.len());
+        rows.take_while(move |_| is_affordable)
+            .filter(move |&row| self.is_open(row, message))
+    }
+
+    /// Returns whether the sender of `message` had received `request`, and had not answered it yet.
     pub fn is_open(&self, request: Row, message: Row) -> bool {
         let asked = &self.table.rows[request];
         let sent = &self.table.rows[message];
-        let has_arrived = asked.dest == sent.src
-            && request < message
-            && asked.received_us.is_some_and(|at_us| at_us <= sent.sent_us);
-        if !has_arrived {
-            return false;
-        }
-        match asked.answer {
-            Some(reply) => message < reply,
-            None => self.is_client_waiting(asked, to_history_time(sent.sent_us)),
-        }
+        asked.dest == sent.src
+            && asked.received_us.is_some_and(|at_us| at_us <= sent.sent_us)
+            && (request + 1..self.closing_row(asked)).contains(&message)
     }
 
-    /// Returns whether `request` is from a client that had not given up on it before `at`.
-    fn is_client_waiting(&self, request: &MessageRow, at: Duration) -> bool {
+    /// Returns the first row at which a request is no longer open. A client's request without an answer is open until the
+    /// client gives up. A node's message without an answer is not a request.
+    fn closing_row(&self, request: &MessageRow) -> Row {
+        if request.answer.is_some() || !self.is_from_client(request) {
+            return request.answer.unwrap_or(0);
+        }
         let completion = request
             .operation
             .and_then(|index| self.history.completion(self.history.get(index)?));
-        self.is_from_client(request) && completion.is_none_or(|completion| at <= completion.time)
+        self.table.rows.partition_point(|row| {
+            completion.is_none_or(|end| to_history_time(row.sent_us) <= end.time)
+        })
     }
 }

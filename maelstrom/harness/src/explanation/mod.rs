@@ -11,6 +11,7 @@
 //!
 //! An explanation is a selection of recorded events. Every count, and every "never" or "every", is computed from the
 //! records, and module `link` decides which events belong together. If the events show no cause, they appear alone.
+//! They also appear alone once the search has spent its `budget` of work.
 //!
 //! One rule selects the events:
 //!
@@ -29,6 +30,7 @@
 mod access;
 mod anomaly;
 mod attribution;
+mod budget;
 mod cause;
 mod commit;
 mod conflict;
@@ -170,6 +172,9 @@ impl Explanation {
             attribution.evidence = Some(Evidence::NoCause);
         } else {
             attribution = with_stopped_replication(attribution, example);
+        }
+        if records.budget.is_spent() {
+            attribution = example.draft.clone().without_cause();
         }
         Some(example.explain(attribution))
     }

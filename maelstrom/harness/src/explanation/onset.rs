@@ -17,7 +17,7 @@ use crate::check::Verdict;
 use crate::check::references::{Part, parts};
 use crate::check::silence::is_timeout;
 use crate::ending::proofs;
-use crate::trace::{EndpointRole, MessageRow, role};
+use crate::trace::MessageRow;
 use crate::warning::{Warning, WarningKind};
 use crate::workload::DataModel;
 
@@ -43,12 +43,11 @@ pub(super) enum Service {
 
 impl<'a> Records<'a> {
     /// Returns the clients' requests that reached a node.
-    fn client_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> + use<'a> {
-        let table = self.table;
-        table.rows.iter().filter(move |row| {
-            let [sender, _] = table.ends(row);
-            role(sender) == EndpointRole::Client && row.received_us.is_some()
-        })
+    fn client_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> {
+        self.table
+            .rows
+            .iter()
+            .filter(|row| self.is_from_client(row) && row.received_us.is_some())
     }
 
     /// Returns whether a message arrived long enough before the end of the record for its receiver to react.

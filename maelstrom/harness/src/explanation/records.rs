@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::Record;
 use super::access::{self, Access};
+use super::budget::Budget;
 use super::cause::execution_on_last_node;
 use super::phrases::{Subject, list};
 use crate::check::{Contradiction, Results};
@@ -36,6 +37,9 @@ pub(super) struct Records<'a> {
     pub table: &'a MessageTable,
     pub faults: Vec<FaultInterval>,
     pub contradictions: Vec<Contradiction>,
+    pub budget: Budget,
+    /// For each row, a row by which all requests up to it have closed.
+    pub closing_rows: OnceCell<Vec<Row>>,
     /// The row of each operation's request, keyed by the history index of the operation's invocation.
     request_rows: OnceCell<BTreeMap<usize, usize>>,
     /// The cached result of the `accesses` method.
@@ -62,11 +66,14 @@ impl<'a> Records<'a> {
         history: &'a History,
         table: Option<&'a MessageTable>,
     ) -> Records<'a> {
+        let table = table.unwrap_or(&NO_MESSAGES);
         Records {
             workload,
             results,
             history,
-            table: table.unwrap_or(&NO_MESSAGES),
+            table,
+            budget: Budget::for_record(table),
+            closing_rows: OnceCell::new(),
             faults: fault_intervals(history),
             contradictions: results.contradictions(),
             request_rows: OnceCell::new(),
@@ -79,6 +86,11 @@ impl<'a> Records<'a> {
         self.history
             .get(index)
             .expect("the index refers to an entry of the history")
+    }
+
+    /// Returns the completions of the operations that succeeded.
+    pub fn successes(&self) -> impl DoubleEndedIterator<Item = &'a Operation> + use<'a> {
+        self.history.clients().filter(|op| op.kind == Kind::Ok)
     }
 
     /// Returns the index of `name` in the message table's list of endpoints.
@@ -163,6 +175,10 @@ impl<'a> Records<'a> {
 
     /// Learns which message fields carry the clients' values, and traces `values` through them.
     pub fn trace(&self, kind: ValueKind, values: &[String]) -> Option<ValueFields<'a>> {
+        // One pass finds the fields, and another tests them.
+        if !self.budget.spend(2 * self.budget.pass) {
+            return None;
+        }
         ValueFields::learn(self.workload, self.history, self.table, kind, values)
     }
 
@@ -198,11 +214,7 @@ impl<'a> Records<'a> {
     /// Returns the most recent successful reads in a set workload, latest first. Each `SetRead` says whether the read
     /// returned `element`.
     pub fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
-        let reads = self
-            .history
-            .clients()
-            .rev()
-            .filter(|op| op.kind == Kind::Ok && op.f == "read");
+        let reads = self.successes().rev().filter(|op| op.f == "read");
         let set_reads = reads.take(RECENT_READS_MAX).map(|read| SetRead {
             read,
             node: self.node(read),
@@ -369,7 +381,7 @@ impl<'a> Records<'a> {
     /// Returns the reads and writes that nodes sent to the services, grouped by service and key.
     pub fn accesses(&self) -> &[Vec<Access>] {
         self.accesses
-            .get_or_init(|| access::group_by_key(self.table))
+            .get_or_init(|| access::group_by_key(self.table, &self.budget))
     }
 
     /// Returns the row of the first request that the client sent for `operation`.
@@ -411,9 +423,13 @@ impl<'a> Records<'a> {
         };
         let sent_at = to_history_time(message.sent_us);
         let ended_at = to_history_time(message.ended_us?);
-        let [_, receiver] = self.table.ends(message);
-        let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
-        faults.rfind(|fault| fault.affects(receiver) && fault.overlaps(sent_at, ended_at))
+        let [sender, receiver] = self.table.ends(message);
+        self.faults
+            .iter()
+            .filter(|fault| {
+                fault.name == kind && fault.overlaps(sent_at, ended_at) && fault.affects(receiver)
+            })
+            .max_by_key(|fault| fault.separates(sender, receiver))
     }
 }
 

@@ -8,7 +8,6 @@ use super::{
     Evidence, Explanation, MISSING_VALUE_ANOMALIES, Picture, Replayer, commit, conflict, crash,
     exchange, stall,
 };
-use crate::check::exchange::wrap_event;
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Results, Verdict};
 use crate::history::History;
@@ -96,6 +95,12 @@ impl Results {
         self.workload_failures()
             .iter()
             .all(|name| MISSING_VALUE_ANOMALIES.contains(&name.as_str()))
+    }
+
+    /// Returns whether the search for a cause has given up.
+    pub(crate) fn has_spent_budget(&self) -> bool {
+        self.diagnosis()
+            .is_some_and(|story| story.evidence == Some(Evidence::SearchTooLong))
     }
 
     /// Returns whether the anomaly's cause says that some messages were never sent, or never stopped.
@@ -248,11 +253,8 @@ impl Results {
                 _ => lines.clear(),
             }
         }
+        lines.extend(self.exchange.unwrapped_lines());
         lines
-            .iter()
-            .flat_map(|line| wrap_event(line))
-            .chain(self.exchange.lines())
-            .collect()
     }
 
     /// Returns the diagnosis if it explains why the cluster made no progress.

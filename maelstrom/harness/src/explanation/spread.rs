@@ -5,15 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use super::phrases::list;
+use crate::text::list_nodes;
 use crate::trace::{EndpointRole, MessageTable, role};
 use crate::values::ValueFields;
 
 /// The maximum number of hops (deliveries of the value) that `Spread::describe` lists.
 const HOPS_MAX: usize = 6;
-
-/// The number of names that are kept when a long list of nodes is abbreviated.
-const ABBREVIATED_LIST_NAMES: usize = 3;
 
 /// The first arrival of a value at a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,7 +114,7 @@ impl<'a> Spread<'a> {
             nodes.push(table.endpoints[node].clone());
         }
         for (reason, nodes) in nodes_by_reason {
-            text += &format!(". {} never got it: {reason}", abbreviated_list(nodes));
+            text += &format!(". {} never got it: {reason}", list_nodes(&nodes));
         }
         Some(text + ".")
     }
@@ -148,15 +145,6 @@ impl<'a> Spread<'a> {
     pub fn describe_failed_attempts(&self, node: usize) -> String {
         describe_undelivered(self.table, &self.undelivered_to(node))
     }
-}
-
-/// Formats a list of nodes, and abbreviates it if it is long. An example is `n0, n1, n2 and 21 other nodes`.
-fn abbreviated_list(mut nodes: Vec<String>) -> String {
-    if nodes.len() > ABBREVIATED_LIST_NAMES + 1 {
-        let others = nodes.split_off(ABBREVIATED_LIST_NAMES).len();
-        nodes.push(format!("{others} other nodes"));
-    }
-    list(nodes)
 }
 
 /// Returns a clause that explains why a value did not reach a node. `undelivered_rows` lists the messages that tried to

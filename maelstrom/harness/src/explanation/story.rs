@@ -71,7 +71,9 @@ impl<'a> Story<'a> {
             .partition_point(|access| rows[access.request].received_us <= Some(sent_us));
         self.accesses[..end]
             .iter()
-            .rfind(|access| {
+            .rev()
+            .take_while(|_| records.budget.spend(1))
+            .find(|access| {
                 access.node == write.node
                     && access.reply < write.request
                     && rows[access.reply]
@@ -207,7 +209,7 @@ impl<'a> Story<'a> {
         let [from, to] = [stored, request].map(|write| to_history_time(write.sent_us));
         match records.last_kill(node, from, to) {
             Some(kill) if draft.has_room_for(1) => {
-                draft.add_fault(kill, Some([node; 2]));
+                draft.add_fault(kill, Some(node));
                 draft
                     .blame(Cause::OverwroteAfterRestart, clause + " after a restart")
                     .due_to_fault(kill)

@@ -7,9 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Dump, Frame, Sources, Stack, State, python};
 
-/// The maximum numbers of nodes and of groups per node in a summary. They keep it to a third of a screen.
+/// The maximum number of nodes in a summary.
 const NODES_MAX: usize = 2;
-const GROUPS_MAX: usize = 6;
+
+/// A node keeps this many consecutive groups in one state, so the threads that wait for a lock never displace its holder.
+/// The holder may itself wait for a lock, so this exceeds the number of lines at which a typical Raft takes one.
+const GROUPS_MAX: usize = 16;
 
 /// A group is a pile if it has more stacks than this, and more than one per node of the cluster.
 const NORMAL_GROUP_MAX: usize = 4;
@@ -94,6 +97,9 @@ pub(super) struct LastException {
 pub(super) struct Group {
     /// The number of stacks. It is 0 for a loop that runs on most nodes, but not on this one.
     pub count: usize,
+    /// The number of groups that are left out after this one.
+    #[serde(default)]
+    pub omitted: usize,
     #[serde(flatten)]
     pub stack: Stack,
 }
@@ -196,7 +202,16 @@ impl Stacks {
             self.add(node, is_unusual && !is_self_explaining);
         }
         for node in &mut self.nodes {
-            node.groups.truncate(GROUPS_MAX);
+            let mut kept = Vec::new();
+            for groups in node
+                .groups
+                .chunk_by_mut(|a, b| a.stack.state == b.stack.state)
+            {
+                let len = groups.len().min(GROUPS_MAX);
+                groups[len - 1].omitted = groups.len() - len;
+                kept.extend_from_slice(&groups[..len]);
+            }
+            node.groups = kept;
         }
     }
 
@@ -236,7 +251,11 @@ impl NodeStacks {
         }
         let groups: Vec<Group> = counts
             .into_iter()
-            .map(|(stack, count)| Group { count, stack })
+            .map(|(stack, count)| Group {
+                count,
+                omitted: 0,
+                stack,
+            })
             .collect();
         let is_truncated = !dump.has_ended || python::lacks_threads(&dump.text());
         // A running thread may be about to read again, and a node that answers its clients does read.
@@ -363,6 +382,7 @@ impl NodeStacks {
             .into_values()
             .map(|stack| Group {
                 count: 0,
+                omitted: 0,
                 stack: stack.clone(),
             })
             .collect()

@@ -72,7 +72,17 @@ impl NodeStacks {
                 *width = cell.chars().count().max(*width);
             }
         }
-        rows.iter().map(|row| row.format(widths)).collect()
+        let mut lines = Vec::new();
+        for (row, (group, _)) in rows.iter().zip(&groups) {
+            lines.push(row.format(widths));
+            if group.omitted > 0 {
+                lines.push(format!(
+                    "  … {}, in stacks/",
+                    counted(group.omitted, "more row")
+                ));
+            }
+        }
+        lines
     }
 
     /// Returns whether the thread that read the input seems to have ended, instead of waiting.
@@ -118,7 +128,10 @@ impl NodeStacks {
                 .iter_mut()
                 .find(|(other, other_callers)| self.row(other, other_callers).has_same_text(&row));
             match twin {
-                Some((twin, _)) => twin.count += group.count,
+                Some((twin, _)) => {
+                    twin.count += group.count;
+                    twin.omitted += group.omitted;
+                }
                 None => distinct.push((group.clone(), callers)),
             }
         }

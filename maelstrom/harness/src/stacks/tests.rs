@@ -251,3 +251,13 @@ fn source_is_found_from_the_program_unless_it_changed_after_the_build() {
     binary.set_modified(SystemTime::UNIX_EPOCH).unwrap();
     assert_eq!(second_line(paths[0]), None);
 }
+
+#[test]
+fn holder_of_a_lock_survives_a_marked_cut_of_its_waiters() {
+    let waiters = (200..220).map(|line| (2, LOCK, line));
+    let groups: Vec<_> = waiters.chain([TIMER, READER]).collect();
+    let lines = summarize(&[&groups], Focus::AnyWait).lines();
+    let [cut, holder] = lines.last_chunk().unwrap();
+    assert_eq!(cut, "  … 4 more rows, in stacks/");
+    assert!(holder.ends_with("main.go:100"), "{lines:#?}");
+}

@@ -104,12 +104,26 @@ impl FaultInterval {
 
     /// Returns whether the fault blocked messages between the two nodes in either direction.
     pub(crate) fn separates(&self, a: &str, b: &str) -> bool {
-        let is_blocked = |(to, from)| {
-            self.blocked
-                .get(to)
-                .is_some_and(|senders| senders.contains(from))
-        };
-        [(a, b), (b, a)].into_iter().any(is_blocked)
+        self.blocks(a, b) || self.blocks(b, a)
+    }
+
+    /// Returns the two groups into which the fault split `nodes`, starting with that of the first node. Returns `None`
+    /// unless it blocked exactly the messages between two groups, in both directions.
+    pub(crate) fn sides(&self, nodes: &[String]) -> Option<[Vec<String>; 2]> {
+        let is_far = |node: &String| self.separates(&nodes[0], node);
+        let is_exact = nodes.iter().all(|to| {
+            nodes
+                .iter()
+                .all(|from| self.blocks(from, to) == (is_far(from) != is_far(to)))
+        });
+        let (far, near): (Vec<_>, Vec<_>) = nodes.iter().cloned().partition(is_far);
+        (is_exact && !far.is_empty()).then_some([near, far])
+    }
+
+    fn blocks(&self, from: &str, to: &str) -> bool {
+        self.blocked
+            .get(to)
+            .is_some_and(|senders| senders.contains(from))
     }
 
     fn set_effect(&mut self, effect: &Value) {
@@ -392,6 +406,16 @@ mod tests {
             (3, "n2 | n0, n1")
         );
         assert!(partition.separates("n0", "n2") && !partition.separates("n0", "n1"));
+        let sides = |nodes: [&str; 3]| partition.sides(&nodes.map(str::to_owned));
+        assert_eq!(
+            sides(["n1", "n2", "n0"]).unwrap(),
+            [vec!["n1", "n0"], vec!["n2"]]
+        );
+        assert_eq!(
+            sides(["n1", "lin-kv", "n2"]),
+            None,
+            "a service reaches both sides"
+        );
     }
 
     #[test]

@@ -73,6 +73,11 @@ pub struct MessageRow {
 }
 
 impl MessageRow {
+    /// Returns whether a fault kept the message from arriving.
+    pub(crate) fn is_dropped(&self) -> bool {
+        self.received_us.is_none() && self.fate.is_some()
+    }
+
     /// Returns whether a node wrote the message under another's name.
     #[doc(hidden)]
     pub fn is_relayed(&self) -> bool {

@@ -6,6 +6,8 @@
 //! selects a field of an object, and `[]` selects any element of a list. `{}` means that the candidate comes from an
 //! object's key. A `Field` is a message type together with a path.
 
+use std::fmt;
+
 use serde_json::Value as Json;
 
 use super::encoding::{SEPARATOR, append_text, scalar_text};
@@ -14,9 +16,13 @@ use super::{Field, ValueFields, ValueKind};
 /// The maximum length of a list that is treated as a tuple. An example of a tuple is the write `["w", 3, 7]`.
 const MAX_TUPLE_LEN: usize = 5;
 
-/// A callback that takes a candidate's path and its text. Both strings are borrowed to avoid allocations, because the
-/// messages of one run can hold millions of values.
-type Visitor<'a> = &'a mut dyn FnMut(&str, &str);
+/// An object with more fields is a map, in which no entry is the key of another. Pairing the fields of a record takes
+/// quadratic time.
+const MAX_RECORD_LEN: usize = 12;
+
+/// A callback that takes a candidate's path and its text. Neither is allocated, because the messages of one run can
+/// hold millions of values.
+type Visitor<'a> = &'a mut dyn FnMut(fmt::Arguments<'_>, &str);
 
 impl ValueFields<'_> {
     /// Returns the `Field` and the text of each candidate in a message, keeping only those that `is_wanted` accepts.
@@ -31,7 +37,7 @@ impl ValueFields<'_> {
         let data = Json::Object(self.table.data(message));
         self.visit_candidates(&data, "", &mut |path, text| {
             if is_wanted(text) {
-                values.push(((message.kind, path.to_owned()), text.to_owned()));
+                values.push(((message.kind, path.to_string()), text.to_owned()));
             }
         });
         values
@@ -47,7 +53,9 @@ impl ValueFields<'_> {
             Json::Object(entries) => {
                 for (name, value) in entries {
                     if is_set_workload {
-                        visit(&format!("{path}{{}}"), name);
+                        visit(format_args!("{path}{{}}"), name);
+                    } else if !value.is_object() && !value.is_array() {
+                        continue;
                     }
                     // Some objects serve as maps, where each key is a node name or a value from a client. Replace such
                     // a key with `*` in the path, so that all entries of the map share one path.
@@ -73,7 +81,7 @@ impl ValueFields<'_> {
             }
             scalar if is_set_workload => {
                 if let Some(text) = scalar_text(scalar) {
-                    visit(path, &text);
+                    visit(format_args!("{path}"), &text);
                 }
             }
             _ => {}
@@ -84,37 +92,43 @@ impl ValueFields<'_> {
 /// Calls `visit` for every possible key-value pair among the direct children of `json`. Any child can be the pair's
 /// value. The pair's key is either the child's field name or the content of a sibling.
 fn visit_key_value_pairs(json: &Json, path: &str, visit: Visitor<'_>) {
-    let children: Vec<(String, &Json)> = match json {
-        Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
+    const POSITIONS: [&str; MAX_TUPLE_LEN] = ["0", "1", "2", "3", "4"];
+    let children: Vec<(&str, &Json)> = match json {
+        Json::Object(entries) => entries
+            .keys()
+            .map(String::as_str)
+            .zip(entries.values())
+            .collect(),
         // The result of a read, as in the reply to a forwarded transaction, replicates nothing.
         Json::Array(_) if json[0] == "r" => return,
         Json::Array(items) if items.len() <= MAX_TUPLE_LEN => {
-            (0..).map(|index| index.to_string()).zip(items).collect()
+            POSITIONS.into_iter().zip(items).collect()
         }
         _ => return,
     };
-    for (name, child) in &children {
-        let siblings = children
-            .iter()
-            .filter(|(sibling_name, _)| sibling_name != name);
-        let keys_from_other_fields = siblings.filter_map(|(sibling_name, key)| {
-            scalar_text(key).map(|key| (format!("{path}.{sibling_name}.{name}"), key))
-        });
-        let key_from_field_name = json
-            .is_object()
-            .then(|| (format!("{path}{{}}"), name.clone()));
+    let mut text = String::new();
+    let mut visit_pairs = |path: fmt::Arguments<'_>, key: &str, child: &Json| {
         // If the child is a list, pair the key with each of its elements.
-        let values = child
+        for value in child
             .as_array()
-            .map_or(std::slice::from_ref(*child), Vec::as_slice);
-        for (pair_path, mut pair_text) in keys_from_other_fields.chain(key_from_field_name) {
-            pair_text.push(SEPARATOR);
-            let key_length = pair_text.len();
-            for value in values {
-                pair_text.truncate(key_length);
-                if append_text(value, &mut pair_text) {
-                    visit(&pair_path, &pair_text);
-                }
+            .map_or(std::slice::from_ref(child), Vec::as_slice)
+        {
+            key.clone_into(&mut text);
+            text.push(SEPARATOR);
+            if append_text(value, &mut text) {
+                visit(path, &text);
+            }
+        }
+    };
+    for &(name, child) in &children {
+        if json.is_object() {
+            visit_pairs(format_args!("{path}{{}}"), name, child);
+        }
+        if children.len() <= MAX_RECORD_LEN
+            && let Some(key) = scalar_text(child)
+        {
+            for (sibling_name, sibling) in children.iter().filter(|(other, _)| *other != name) {
+                visit_pairs(format_args!("{path}.{name}.{sibling_name}"), &key, sibling);
             }
         }
     }

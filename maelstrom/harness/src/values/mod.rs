@@ -140,9 +140,7 @@ impl<'a> ValueFields<'a> {
         fields.traced_values = &values | &probes;
         fields.occurrences = fields.find_occurrences(&server_rows, &fields.traced_values);
         fields.trusted_fields = &fields_of(&fields.occurrences) - &refuted_fields;
-        while let Some(field) = fields.find_refuted_field() {
-            fields.trusted_fields.remove(&field);
-        }
+        while fields.remove_refuted_fields() {}
         Some(fields)
     }
 
@@ -271,9 +269,10 @@ impl<'a> ValueFields<'a> {
         (probes, refuted_fields)
     }
 
-    /// Looks for a field that must be removed from `trusted_fields`. This method refutes a field if a node sent a value
-    /// in that field before the node had received the value.
-    fn find_refuted_field(&self) -> Option<Field> {
+    /// Stops trusting the fields in which a node sent a value before it had received that value. Returns whether there
+    /// were any, in which case their receivers may now lack a value too.
+    fn remove_refuted_fields(&mut self) -> bool {
+        let mut refuted = BTreeSet::new();
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {
             let mut first_received_us = self.client_values.get(text).cloned().unwrap_or_default();
@@ -283,15 +282,15 @@ impl<'a> ValueFields<'a> {
                     .get(&message.src)
                     .is_some_and(|&received_us| received_us <= message.sent_us);
                 if !had_received {
-                    return Some(field.clone());
-                }
-                if let Some(received_us) = message.received_us {
+                    refuted.insert(field.clone());
+                } else if let Some(received_us) = message.received_us {
                     let earliest_us = first_received_us.entry(message.dest).or_insert(received_us);
                     *earliest_us = received_us.min(*earliest_us);
                 }
             }
         }
-        None
+        self.trusted_fields = &self.trusted_fields - &refuted;
+        !refuted.is_empty()
     }
 }
 
@@ -376,6 +375,16 @@ mod tests {
         assert_eq!(rows, [2, 3]);
         // If a key and its value are sibling fields, the path names both fields, as in `.key.value`.
         assert_eq!(paths, [".entry.key.value", ".all{}"]);
+    }
+
+    #[test]
+    fn wide_map_has_one_candidate_per_entry() {
+        let map: BTreeMap<i32, i32> = (0..500).zip(1..).collect();
+        let line = serde_json::json!([0, 0, "n0", "n1", null, { "writes": map }]);
+        let table = MessageTable::read(format!("{line}\n").as_bytes()).unwrap();
+        let fields =
+            ValueFields::learn_from_rows(&table, 1, ValueKind::Entries, BTreeMap::new(), &[]);
+        assert_eq!(fields.unwrap().candidate_values(0, |_| true).len(), 500);
     }
 
     #[test]

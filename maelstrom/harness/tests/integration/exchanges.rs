@@ -72,8 +72,9 @@ fn run(cluster: Simulation) -> Run {
 /// Asserts that the exchange is true and short, and has lines with these parts in this order.
 fn assert_shows(run: &Run, parts: &[&str]) {
     assert_truthful(run);
-    let lines = run.explained_results().event_lines();
-    assert!(lines.len() <= 15, "{lines:#?}");
+    let lines = run.explained_results().exchange().lines();
+    let events = lines.iter().filter(|line| !line.ends_with(" more"));
+    assert!(events.count() <= 14, "{lines:#?}");
     assert!(
         lines.iter().all(|line| line.chars().count() <= 100),
         "{lines:#?}"

@@ -135,6 +135,9 @@ pub enum Evidence {
     /// is replayed without any faults.
     #[doc(hidden)]
     ReplayDiffers(Intervention),
+    /// The search for a cause has spent its budget of work.
+    #[doc(hidden)]
+    SearchTooLong,
 }
 
 impl Evidence {
@@ -172,6 +175,9 @@ impl Evidence {
             }
             Evidence::ReplayTooLong => {
                 "Not tested by replay: the run has too many messages. Try a lower --time-limit or --rate.".to_owned()
+            }
+            Evidence::SearchTooLong => {
+                "No cause found: the run is too large to search. Try a lower --time-limit or --rate.".to_owned()
             }
             Evidence::NoCause => "No cause found.".to_owned(),
             Evidence::NeedsFaults => {

@@ -81,7 +81,7 @@ pub enum Shape {
     Span,
     /// A network-wide fault, drawn as a band.
     Band,
-    /// A fault that affects one node or the link between two nodes.
+    /// A fault of one node, or a partition whose two sides meet between two neighboring lanes.
     Cut,
     /// A note about something that should have happened after `Mark::from`, but did not.
     Note,

@@ -13,7 +13,7 @@ use crate::explanation::draft::Draft;
 use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::explanation::{Part, Picture, Record, Transaction};
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
 use crate::text::shortened;
 
 /// The maximum number of transactions in an explained cycle. Longer cycles are skipped.
@@ -367,7 +367,7 @@ impl<'a> Cycle<'a> {
 fn find_order_proof<'a>(records: &Records<'a>, dependency: &Dependency) -> Option<&'a Operation> {
     let version = dependency.version.as_ref()?;
     let next = dependency.next.as_ref()?;
-    let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);
+    let mut reads = records.successes();
     reads.find(|op| {
         records.workload.reads(op).any(|read| {
             let mut pairs = read.value.as_seq().unwrap_or_default().windows(2);

@@ -57,7 +57,7 @@ impl<'a> Read<'a> {
     /// Returns the successful reads of the list at `key`, in completion order.
     fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<Read<'a>> {
         let mut reads = Vec::new();
-        for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
+        for operation in records.successes() {
             for effect in records.workload.reads(operation) {
                 if effect.key == key && effect.value.as_seq().is_some() {
                     reads.push(Read {

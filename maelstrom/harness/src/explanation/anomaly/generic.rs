@@ -279,7 +279,7 @@ fn describe_split_brain<'a>(
         .iter()
         .rfind(|fault| fault.separates(&a, &b) && fault.overlaps(from, from));
     if let Some(partition) = partition {
-        draft.add_fault(partition, Some([&a, &b]));
+        draft.add_fault(partition, None);
     }
     let [a_end, b_end] =
         [a_last, b_last].map(|last| records.invocation_and_completion(last).0.time);

@@ -62,6 +62,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     if has_inconsistent_offsets {
         let collisions = sent_keys(records)
             .into_iter()
+            .take_while(|_| records.budget.spend(records.history.len()))
             .flat_map(|key| find_collisions(records, key))
             .take(COLLISIONS_MAX);
         examples.extend(collisions);

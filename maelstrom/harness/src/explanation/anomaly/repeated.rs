@@ -1,6 +1,8 @@
 //! Explains an element that appears twice in a list. The checker derives the order of the transactions from such lists, so
 //! the cycles that it also finds are only consequences.
 
+use std::collections::BTreeSet;
+
 use super::Anomaly;
 use super::disorder::find_append;
 use crate::check::Flaw;
@@ -9,7 +11,6 @@ use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::Subject;
 use crate::explanation::records::Records;
-use crate::history::Kind;
 
 /// Describes the first read that returned an element twice.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
@@ -21,12 +22,16 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         .contradictions
         .iter()
         .find(|contradiction| contradiction.flaw == Flaw::Duplicated)?;
-    let mut completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
+    let mut completions = records.successes();
     let (read, key, element) = completions.find_map(|operation| {
         records.workload.reads(operation).find_map(|effect| {
-            let list = effect.value.as_seq()?;
-            let index = (0..list.len()).find(|&index| list[..index].contains(&list[index]))?;
-            Some((operation, effect.key, &list[index]))
+            let mut seen = BTreeSet::new();
+            let repeated = effect
+                .value
+                .as_seq()?
+                .iter()
+                .find(|&element| !seen.insert(element))?;
+            Some((operation, effect.key, repeated))
         })
     })?;
     let append = find_append(records, key, element)?;

@@ -36,6 +36,8 @@ struct WrongRead<'a> {
     error: i128,
     /// The invocations of the additions that may have taken effect.
     adds: Vec<&'a Operation>,
+    /// The largest count that those additions can reach.
+    max_count: i128,
 }
 
 /// Runs each detector on a wrong read. A detector that finds no cause contributes `None`.
@@ -49,13 +51,15 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Attr
             && amount(add) != 0
             && completion.is_none_or(|completion| completion.kind != Kind::Fail)
     });
+    let adds: Vec<&Operation> = adds.map(|(add, _)| add).collect();
     let wrong_read = WrongRead {
         draft: draft.clone(),
         records,
         read: records.operation(read.index),
         node: records.node(read),
         error: amount(read) - analysis.certain,
-        adds: adds.map(|(add, _)| add).collect(),
+        max_count: adds.iter().map(|add| amount(add).abs()).sum(),
+        adds,
     };
     let mut attributions = vec![
         wrong_read.detect_lost_updates(),
@@ -68,11 +72,15 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Attr
         attributions.push(wrong_read.detect_own_additions_only());
     }
     attributions.extend([
-        wrong_read.deltas_by_field().values().find_map(|deltas| {
-            wrong_read
-                .detect_double_count(deltas)
-                .or_else(|| wrong_read.detect_dropped_additions(deltas))
-        }),
+        wrong_read
+            .deltas_by_field()
+            .values()
+            .take_while(|_| records.budget.spend(records.history.len()))
+            .find_map(|deltas| {
+                wrong_read
+                    .detect_double_count(deltas)
+                    .or_else(|| wrong_read.detect_dropped_additions(deltas))
+            }),
         Some(wrong_read.show_divergence()),
     ]);
     attributions
@@ -227,13 +235,14 @@ impl<'a> WrongRead<'a> {
         let base = |write| story.read_before(self.records, write);
         let change = |read: Option<&Access>, write: &Access| difference(write, read?);
         let is_single_add = |read: Option<&Access>, write: &Access| {
-            self.adds.iter().any(|add| {
-                change(read, write) == Some(amount(add))
-                    && self
-                        .records
-                        .request_row(add)
-                        .is_some_and(|request| self.records.is_open(request, write.request))
-            })
+            self.records
+                .open_requests(write.request)
+                .filter_map(|row| {
+                    self.records
+                        .history
+                        .get(self.records.table.rows[row].operation?)
+                })
+                .any(|add| amount(add) != 0 && change(read, write) == Some(amount(add)))
         };
         let matches_error_sign = match change(base(story.stored), story.stored) {
             Some(lost_amount) => self.loss_matches_error_sign(lost_amount),
@@ -255,11 +264,10 @@ impl<'a> WrongRead<'a> {
     /// Returns whether the written value could be a count. Some writes store no count: a node may write a random value
     /// to seq-kv to make its next read fresh.
     fn may_hold_count(&self, write: &Access) -> bool {
-        let max_count: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
         scalars(&write.value).any(|value| {
             value
                 .as_i64()
-                .is_some_and(|count| i128::from(count).abs() <= max_count)
+                .is_some_and(|count| i128::from(count).abs() <= self.max_count)
         })
     }
 
@@ -290,6 +298,7 @@ impl<'a> WrongRead<'a> {
                     && self.may_hold_count(story.stored)
                     && self.may_hold_count(write)
             })
+            .take_while(|(story, _)| self.records.budget.spend(story.accesses.len()))
             .find_map(|(story, write)| {
                 let read = self
                     .last_service_read(story.accesses)

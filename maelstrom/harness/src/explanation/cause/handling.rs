@@ -3,6 +3,7 @@
 //! A *server* is a node or a key-value service. The `MessageTable` lists all messages of a run in the order in which
 //! they were sent, and a `Row` is an index into that table. The `answer` field of a request holds the row of its reply.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
@@ -13,6 +14,7 @@ use crate::explanation::Tone;
 use crate::explanation::phrases::Subject;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
+use crate::net::is_reply;
 use crate::trace::{MessageRow, MessageTable};
 
 /// Detects a premature error: a node forwarded a write of `value` for `key` to another server, but then told the client
@@ -84,19 +86,26 @@ fn is_opposite(a: &MessageRow, b: &MessageRow) -> bool {
 /// alone. Returns `None` if that node exchanged messages with another server before it replied.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let execution = execution_on_last_node(records, operation)?;
-    let table = records.table;
-    let request = execution.request;
-    let reply_row = table.rows[request].answer?;
-    let has_consulted_server = rows_sent_while_handling(table, request, reply_row).any(|row| {
-        let outgoing = &table.rows[row];
-        table.rows[row + 1..reply_row].iter().any(|incoming| {
-            let arrived_before_reply = incoming
-                .received_us
-                .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
-            is_opposite(incoming, outgoing) && arrived_before_reply
+    awaited_input(records, execution.request)
+        .is_none()
+        .then_some(execution)
+}
+
+/// Returns the last input for which a node may have waited while it handled `request`: any reply, even to an earlier
+/// call, or a message from a server to which the node wrote meanwhile.
+pub(in crate::explanation) fn awaited_input(records: &Records<'_>, request: Row) -> Option<Row> {
+    let rows = &records.table.rows;
+    let reply = rows[request].answer?;
+    let asked: BTreeSet<usize> = rows_sent_while_handling(records.table, request, reply)
+        .map(|row| rows[row].dest)
+        .collect();
+    let handling = rows[request].received_order + 1..rows[reply].sent_order;
+    (0..reply)
+        .filter(|&row| {
+            rows[row].dest == rows[request].dest && handling.contains(&rows[row].received_order)
         })
-    });
-    (!has_consulted_server).then_some(execution)
+        .filter(|&row| asked.contains(&rows[row].src) || is_reply(records.table.body(&rows[row])))
+        .max_by_key(|&row| rows[row].received_order)
 }
 
 /// Returns where and when an operation was executed. If its request was forwarded, the last node to receive the request

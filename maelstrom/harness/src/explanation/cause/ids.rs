@@ -9,8 +9,7 @@ use super::replication::blame_kill_between;
 use super::{Attribution, Cause, Draft};
 use crate::edn::Value;
 use crate::explanation::phrases::list;
-use crate::explanation::records::Records;
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
 
 /// If IDs are timestamps, the offset between an ID and the time of its reply is nearly constant. The offset must vary
 /// by less than the run's duration divided by this number.
@@ -35,10 +34,6 @@ const UNITS: [(i128, &str); 4] = [
     (1, "nanoseconds"),
 ];
 
-fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operation> {
-    records.history.clients().filter(|op| op.kind == Kind::Ok)
-}
-
 /// A numeric ID, and the time of the reply that returned it.
 struct TimedId {
     value: i128,
@@ -60,7 +55,8 @@ impl TimedId {
 /// Detects that all IDs are wall-clock timestamps.
 pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let ids: Vec<TimedId> = ok_completions(records)
+    let ids: Vec<TimedId> = records
+        .successes()
         .map(TimedId::of)
         .collect::<Option<_>>()?;
     let first = ids.first()?;
@@ -75,7 +71,7 @@ pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Attribution<
     Some(draft.clone().blame(Cause::ClockIds, clause))
 }
 
-/// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
+/// Detects that distinct IDs may have become equal because they were rounded to doubles. The duplicate ID must be large, and
 /// every large ID must look like a printed double. Go and JavaScript print only enough significant digits to identify
 /// the double, and fill the remaining places with zeros. C, Lua and Python's `int` print its exact value.
 pub(super) fn detect_rounded_ids<'a>(
@@ -83,36 +79,26 @@ pub(super) fn detect_rounded_ids<'a>(
     duplicate: &Operation,
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
-    let is_large = |id: &Value| as_large_number(id).is_some();
+    let is_large = |id: &Value| id.as_number().map(f64::abs) >= Some(EXACT_INTEGER_MAX);
     if !is_large(&records.ok_completion(duplicate)?.value) {
         return None;
     }
-    let ids: BTreeSet<&Value> = ok_completions(records)
+    let ids: BTreeSet<&Value> = records
+        .successes()
         .map(|op| &op.value)
         .filter(|id| is_large(id))
         .collect();
-    let are_all_printed_as = |print: fn(f64) -> String| {
-        ids.iter().all(|id| {
-            !id.is_integer()
-                || as_large_number(id).is_some_and(|double| id.to_prose() == print(double))
-        })
+    let is_double = |id: &&Value| {
+        let double = id.as_number().unwrap_or_default();
+        !id.is_integer() || [format!("{double:.0}"), double.to_string()].contains(&id.to_prose())
     };
+    // A Snowflake ID without a sequence number looks the same.
+    let clause = "the IDs are above 2^53 and have no more digits than a double, so either the node never sets \
+                  the last digits, or they are lost on the way, as in Maelstrom's Go library and in JavaScript; \
+                  IDs that are sent as strings lose none";
     // A single large ID may be a constant that happens to look rounded.
-    if ids.len() < 2 {
-        return None;
-    }
-    let are_exact = are_all_printed_as(|double| format!("{double:.0}"));
-    let are_shortest = are_all_printed_as(|double| double.to_string());
-    let clause = if are_shortest {
-        "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
-         library and in JavaScript, so send them as strings"
-    } else {
-        // A Snowflake ID without a sequence number looks the same.
-        "the IDs are above 2^53 and their low bits are always zero, so either they are rounded to doubles \
-         on their way and should be sent as strings, or the node never sets those bits"
-    };
-    (are_exact || are_shortest).then(|| draft.clone().blame(Cause::RoundedIds, clause))
+    (ids.len() > 1 && ids.iter().all(is_double))
+        .then(|| draft.clone().blame(Cause::RoundedIds, clause))
 }
 
 /// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
@@ -149,7 +135,7 @@ pub(super) fn detect_same_sequence<'a>(
         records.known_node(operations[1])?,
     ];
     let [prefix, other_prefix] = nodes.each_ref().map(|node| {
-        let node_completions = ok_completions(records).filter(|op| records.node(op) == *node);
+        let node_completions = records.successes().filter(|op| records.node(op) == *node);
         node_completions
             .take(MIN_COMMON_PREFIX_LEN)
             .map(|op| op.value.clone())

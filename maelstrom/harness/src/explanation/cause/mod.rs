@@ -22,7 +22,7 @@ mod replication;
 mod service;
 mod set;
 
-pub(super) use handling::execution_on_last_node;
+pub(super) use handling::{awaited_input, execution_on_last_node};
 
 use super::Record;
 use super::anomaly::{Anomaly, INCONSISTENT_OFFSETS, Symptom};
@@ -44,7 +44,12 @@ pub(super) fn find<'a, 'e>(
     // This scans all messages, so the examples share the result.
     let fields = element_fields(records, examples);
     let mut attributions = Vec::new();
-    for example in examples {
+    // Further examples are not worth losing what the first ones have shown.
+    let budget = &records.budget;
+    for example in examples
+        .iter()
+        .take_while(|_| budget.has_reserve() && budget.spend(records.table.rows.len()))
+    {
         for symptom in &example.symptoms {
             let mut detected = run_detectors(&example.draft, symptom, fields.as_ref());
             detected.push(crash::detect(&example.draft, symptom));

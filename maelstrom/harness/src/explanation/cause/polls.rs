@@ -140,13 +140,13 @@ fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option
 /// Returns the polls of `key` that requested an offset at which some message was sent.
 fn polls_of_existing_offsets(records: &Records<'_>, key: &Value) -> Vec<PollStart> {
     let views = LogView::all_for_key(records, key);
-    let was_sent = |offset: i64| {
-        views
-            .iter()
-            .any(|view| view.is_send && view.lowest_offset() == offset)
-    };
+    let sent: BTreeSet<i64> = views
+        .iter()
+        .filter(|view| view.is_send)
+        .map(LogView::lowest_offset)
+        .collect();
     let mut starts = poll_starts(records, key, &views);
-    starts.retain(|poll| was_sent(poll.requested));
+    starts.retain(|poll| sent.contains(&poll.requested));
     starts
 }
 

@@ -24,29 +24,25 @@ use crate::values::{ValueKind, entry};
 
 /// Runs the detectors for a missed write, and returns the result of each detector.
 pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option<Attribution<'a>>> {
-    let records = draft.records;
     let operations = [miss.write, miss.missed_by];
     let mut causes = vec![
         detect_split_brain(draft, operations),
         detect_kill(draft, operations),
         detect_no_messages(draft, operations),
+        detect_update_in_transit(draft, miss),
     ];
-    let write_execution = execution_on_last_node(records, miss.write);
-    let Some((write_execution, execution)) =
-        write_execution.zip(local_execution(records, miss.missed_by))
-    else {
-        return causes;
-    };
-    causes.push(detect_update_in_transit(
-        draft,
-        miss,
-        &write_execution,
-        &execution,
-    ));
-    if write_execution.node != execution.node {
+    if let Some((write_execution, execution)) = remote_executions(draft, miss) {
         causes.extend(local_answer_causes(draft, &write_execution, &execution));
     }
     causes
+}
+
+/// Returns the executions of a write and of the operation that missed it, if another node served that
+/// operation from its own state.
+fn remote_executions(draft: &Draft<'_>, miss: MissedWrite<'_>) -> Option<(Execution, Execution)> {
+    let write = execution_on_last_node(draft.records, miss.write)?;
+    let read = local_execution(draft.records, miss.missed_by)?;
+    (write.node != read.node).then_some((write, read))
 }
 
 /// Blames a node for answering from its own state, although another node had executed the write.
@@ -66,16 +62,15 @@ fn local_answer_causes<'a>(
     let reply = render_local_reply(&mut draft, execution);
     let isolated_answer = partition.map(|partition| {
         let mut draft = draft.clone();
-        draft.add_fault(partition, Some([writer, &execution.node]));
+        draft.add_fault(partition, None);
         let clause = format!("{reply}, while a partition separated it from {writer}");
         draft
             .blame(Cause::IsolatedAnswer, clause)
             .due_to_fault(partition)
     });
-    let clause = format!("{reply}, without asking another node");
     [
         isolated_answer,
-        Some(draft.blame(Cause::LocalAnswer, clause)),
+        Some(draft.blame(Cause::LocalAnswer, reply)),
     ]
 }
 
@@ -85,14 +80,9 @@ pub(super) fn unpolled_message_causes<'a>(
     draft: &Draft<'a>,
     miss: MissedWrite<'_>,
 ) -> Vec<Option<Attribution<'a>>> {
-    let records = draft.records;
     let operations = [miss.write, miss.missed_by];
-    let executions =
-        execution_on_last_node(records, miss.write).zip(local_execution(records, miss.missed_by));
-    let update_cause = executions.and_then(|(write_execution, execution)| {
-        detect_update_in_transit(draft, miss, &write_execution, &execution)
-    });
-    let dropped_update = update_cause.filter(|attribution| attribution.intervention.is_some());
+    let dropped_update = detect_update_in_transit(draft, miss)
+        .filter(|attribution| attribution.intervention.is_some());
     vec![
         detect_kill(draft, operations),
         detect_no_messages(draft, operations),
@@ -126,7 +116,7 @@ pub(super) fn detect_split_brain<'a>(
         add_last_hop(&mut draft, execution);
         &*execution.node
     });
-    draft.add_fault(partition, Some([a, b]));
+    draft.add_fault(partition, None);
     let clause = format!("a partition separated {a} from {b}, and each of them decided alone");
     Some(
         draft
@@ -166,7 +156,7 @@ pub(super) fn blame_kill_between<'a>(
     let mut draft = draft.clone();
     let (invocation, _) = records.invocation_and_completion(first);
     let kill = records.last_kill(node, invocation.time, records.ok_completion(second)?.time)?;
-    draft.add_fault(kill, Some([node; 2]));
+    draft.add_fault(kill, Some(node));
     let clause = format!("{node} was killed in between");
     Some(draft.blame(Cause::Killed, clause).due_to_fault(kill))
 }
@@ -182,23 +172,16 @@ fn detect_no_messages<'a>(
 }
 
 /// Detects that the message that carried the new value was late or dropped.
-///
-/// `write_execution` says where and when the write was executed. `execution` says where and when the operation that
-/// missed the write was executed.
 fn detect_update_in_transit<'a>(
     draft: &Draft<'a>,
     miss: MissedWrite<'_>,
-    write_execution: &Execution,
-    execution: &Execution,
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
     let table = records.table;
     let key = miss.key;
     let new = miss.expected_value;
     let entry = entry(key, new)?;
-    if write_execution.node == execution.node {
-        return None;
-    }
+    let (write_execution, execution) = remote_executions(draft, miss)?;
     let mut updates = records
         .trace(ValueKind::Entries, slice::from_ref(&entry))?
         .rows_with(&entry);
@@ -231,7 +214,7 @@ fn detect_update_in_transit<'a>(
     };
     add_update(&mut draft, message, tone, [key, new]);
     draft.add_fault_that_dropped(message);
-    let reply = render_local_reply(&mut draft, execution);
+    let reply = render_local_reply(&mut draft, &execution);
     let [from, _] = table.ends(message);
     let clause = match message.received_us {
         Some(_) => format!("{reply}, before the message with value {new} from {from} arrived"),

@@ -171,7 +171,7 @@ impl<'a> Absence<'a, '_> {
         });
         let missed_at = next_read.map_or(read_at, |next| next.read.time);
         if let Some(kill) = records.last_kill(node, held_at, missed_at) {
-            draft.add_fault(kill, Some([node; 2]));
+            draft.add_fault(kill, Some(node));
             draft.close_spans(node, kill.from);
             draft.subject.link = Some(self.link(None, kill.to..=read_at));
             let clause = format!(
@@ -222,7 +222,9 @@ impl<'a> Absence<'a, '_> {
         let (mut draft, _) = self.with_path(&spread.path_to(last.src).unwrap_or_default());
         // Show only the first and the last attempt.
         add_messages(&mut draft, &attempts[..1], value);
-        add_messages(&mut draft, &attempts[1.max(attempts.len() - 1)..], value);
+        if attempts.len() > 1 {
+            draft.add_message_with_default_text(last, Tone::Wrong, value, value);
+        }
         let [sender, _] = table.ends(last);
         let mut since = to_history_time(last.sent_us);
         if let Some(fault) = draft.add_fault_that_dropped(last)

@@ -4,7 +4,7 @@ use crate::explanation::Tone;
 use crate::explanation::attribution::{Attribution, Cause};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, to_history_time};
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
 use crate::nemesis::{Aim, numbers_in};
 use crate::text::list;
 use crate::trace::{FaultInterval, MessageRow};
@@ -86,6 +86,7 @@ impl<'a> Aims<'a> {
         let mut arrivals: Vec<(i64, &MessageRow)> = table.rows[request_row..]
             .iter()
             .take_while(|message| to_history_time(message.sent_us) <= crash.from)
+            .take_while(|_| self.records.budget.spend(1))
             .filter(|message| table.is_between_servers(message))
             .filter_map(|message| Some((message.received_us?, message)))
             .filter(|(at_us, _)| to_history_time(*at_us) <= crash.from)
@@ -149,9 +150,8 @@ impl Crash<'_> {
     /// Returns whether a read of the history returned the write after the crash.
     pub fn has_survived(&self, records: &Records<'_>) -> bool {
         records
-            .history
-            .clients()
-            .filter(|entry| entry.kind == Kind::Ok && entry.index > self.fault.index)
+            .successes()
+            .filter(|entry| entry.index > self.fault.index)
             .flat_map(|entry| records.workload.reads(entry))
             .any(|read| self.is_shown_by(records, &read))
     }
@@ -197,7 +197,10 @@ impl Crash<'_> {
             [_, _] => "both",
             _ => "all of them",
         };
-        let clause = format!("{exposure}, but {reach} when {victims} crashed");
+        // The record does not show whether the program relies on files or on replicas.
+        let clause = format!(
+            "{exposure}, but {reach} when {victims} crashed, so it had to be restored from disk or be on more nodes"
+        );
         draft.blame(Cause::HoldersCrashed, clause)
     }
 }

@@ -12,7 +12,7 @@ use super::draft::{Diagnosis, Draft};
 use super::onset::cited_operation;
 use super::records::{Records, Row, amount, to_history_time};
 use crate::check::counter::CounterAnalysis;
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
 use crate::warning::{Warning, WarningKind};
 use crate::workload::{DataModel, Effect};
 use holders::{Aims, Crash};
@@ -93,10 +93,7 @@ fn request_that_missed(
     }
     match model {
         DataModel::Set => {
-            let read = records
-                .history
-                .clients()
-                .rfind(|entry| entry.kind == Kind::Ok && entry.is_final())?;
+            let read = records.successes().rfind(|entry| entry.is_final())?;
             let claim = format!("{} did not return the value {value}", records.node(read));
             Some((records.request_row(read)?, claim))
         }
@@ -127,9 +124,8 @@ fn detect_missing_adds<'a>(
     let records = draft.records;
     let gap = records.results.workload_as::<CounterAnalysis>()?.certain - amount(read);
     let crashes: Vec<Crash<'_>> = records
-        .history
-        .clients()
-        .filter(|entry| entry.kind == Kind::Ok && records.workload.writes(entry).next().is_some())
+        .successes()
+        .filter(|entry| records.workload.writes(entry).next().is_some())
         .filter_map(|add| aims.crash_after(add))
         .filter(Crash::is_fatal)
         .collect();
@@ -162,9 +158,8 @@ pub(super) fn explain_denial<'a>(
         .get(cited_operation(std::slice::from_ref(warning))?)?;
     let key = records.workload.effects(denial).first()?.key;
     let crash = records
-        .history
-        .clients()
-        .filter(|entry| entry.kind == Kind::Ok && entry.index < denial.index)
+        .successes()
+        .filter(|entry| entry.index < denial.index)
         .filter(|entry| records.workload.writes(entry).any(|write| write.key == key))
         .find_map(|write| aims.crash_after(write))?;
     let attribution = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;

@@ -8,7 +8,7 @@ use crate::explanation::records::{Records, Row};
 use crate::explanation::{Event, Record};
 use crate::nemesis::Aim;
 use crate::text::log_line_kind;
-use crate::trace::{EndpointRole, Log, MessageRow, role};
+use crate::trace::{EndpointRole, FaultInterval, Log, MessageRow, role};
 
 /// A place in the record.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,10 +59,20 @@ pub(super) enum Item {
     Message(Row),
     /// An index into the log.
     Log(usize),
-    /// An index into the story's events, for one that cites no message.
+    /// An index into the story's events, for an operation whose request is not recorded.
     Event(usize),
     /// An index into the run's faults.
     Fault(usize),
+}
+
+impl Item {
+    /// Returns the row of a message.
+    pub fn row(self) -> Option<Row> {
+        match self {
+            Item::Message(row) => Some(row),
+            _ => None,
+        }
+    }
 }
 
 /// Something that one node did.
@@ -131,6 +141,26 @@ impl<'a> Activity<'a> {
         self.requests.get(&row).copied()
     }
 
+    /// Returns a request and its reply.
+    pub fn with_reply(&self, row: Row) -> impl Iterator<Item = Row> {
+        [row].into_iter().chain(self.message(row).answer)
+    }
+
+    /// Returns the item that shows a request or a reply.
+    pub fn item(&self, row: Row) -> Item {
+        Item::Message(self.request_of(row).unwrap_or(row))
+    }
+
+    /// Returns the item that shows one of the run's faults.
+    pub fn fault_item(&self, fault: &FaultInterval) -> Option<Item> {
+        let index = self
+            .records
+            .faults
+            .iter()
+            .position(|other| std::ptr::eq(other, fault))?;
+        Some(Item::Fault(index))
+    }
+
     /// Returns the reply to a request. That of a relayed copy belongs to the original.
     pub fn reply(&self, request: Row) -> Option<&'a MessageRow> {
         let reply = self.message(request).answer?;
@@ -157,7 +187,7 @@ impl<'a> Activity<'a> {
                         .map_or(u64::MAX, |row| 2 * self.message(row).sent_order - 1),
                 }
             }
-            Item::Event(index) => self.moment_of_fault(self.story[index].at),
+            Item::Event(index) => Moment::before(self.story[index].at),
             Item::Fault(index) => self.moment_of_fault(self.records.faults[index].from),
         }
     }
@@ -188,9 +218,11 @@ impl<'a> Activity<'a> {
     }
 
     /// Returns what a node received, sent and logged from the moment `from` on.
-    pub fn steps_from(&self, node: usize, from: Moment) -> &[(Moment, Step)] {
+    pub fn steps_from(&self, node: usize, from: Moment) -> impl Iterator<Item = &(Moment, Step)> {
         let steps = self.timelines[node].get_or_init(|| self.timeline(node));
-        &steps[steps.partition_point(|(moment, _)| *moment < from)..]
+        steps[steps.partition_point(|(moment, _)| *moment < from)..]
+            .iter()
+            .take_while(|_| self.records.budget.spend(1))
     }
 
     fn timeline(&self, node: usize) -> Vec<(Moment, Step)> {
@@ -240,33 +272,7 @@ impl<'a> Activity<'a> {
         message.src == other.src
             && message.dest == other.dest
             && message.kind == other.kind
+            && self.records.budget.spend(2 * table.body(message).len())
             && table.data(message) == table.data(other)
-    }
-
-    /// Returns the equal messages that a node sent to other nodes at about the same time.
-    pub fn copies_for_others(&self, row: Row) -> Vec<Row> {
-        /// A node on a busy machine may take this long to send a message to all its peers.
-        const FAN_OUT_US: i64 = 50_000;
-
-        let table = self.records.table;
-        let message = self.message(row);
-        if !table.is_between_servers(message) || table.is_body_truncated(message) {
-            return Vec::new();
-        }
-        let data = table.data(message);
-        let start = table
-            .rows
-            .partition_point(|other| other.sent_us < message.sent_us - FAN_OUT_US);
-        (start..table.rows.len())
-            .take_while(|&other| self.message(other).sent_us <= message.sent_us + FAN_OUT_US)
-            .filter(|&other| {
-                let other = self.message(other);
-                other.src == message.src
-                    && other.kind == message.kind
-                    && other.dest != message.dest
-                    && self.role(other.dest) == EndpointRole::Node
-                    && table.data(other) == data
-            })
-            .collect()
     }
 }

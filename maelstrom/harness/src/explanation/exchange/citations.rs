@@ -1,15 +1,17 @@
-//! Finds what a headline cites: the events of its story, and the operations and times that it
-//! names.
+//! Finds what a headline cites: the events of its story, and the operations, key, nodes and times
+//! that it names.
 
 use std::collections::BTreeSet;
 
 use super::activity::{Activity, Item};
 use crate::check::references::{Part, parts};
+use crate::edn::Value;
 use crate::explanation::onset::warning_with_operation;
 use crate::explanation::records::{Row, to_history_time};
 use crate::explanation::{EVENTS_MAX, Explanation, Record};
-use crate::trace::MessageRow;
+use crate::trace::{EndpointRole, MessageRow};
 use crate::warning::{Warning, format_seconds};
+use crate::workload::normalize;
 
 /// Returns the sentences below which the exchange appears.
 pub(super) fn headline(activity: &Activity<'_>, warnings: &[Warning]) -> String {
@@ -70,6 +72,34 @@ pub(super) fn operations_in(text: &str) -> Vec<usize> {
         .collect()
 }
 
+/// Returns the clients' key that `text` names first, as in `key 7`.
+pub(super) fn key_in(activity: &Activity<'_>, text: &str) -> Option<Value> {
+    let records = activity.records;
+    let mut words = text
+        .split([' ', ',', ':', '.'])
+        .skip_while(|word| !word.eq_ignore_ascii_case("key"));
+    let name = words.nth(1)?.trim_matches('"');
+    records
+        .history
+        .clients()
+        .flat_map(|entry| records.workload.effects(entry))
+        .map(|effect| normalize(effect.key).into_owned())
+        .find(|key| key.to_prose() == name)
+}
+
+/// Returns the nodes that `text` names.
+pub(super) fn nodes_in(activity: &Activity<'_>, text: &str) -> Vec<usize> {
+    parts(text)
+        .into_iter()
+        .filter_map(|part| {
+            activity
+                .records
+                .endpoint_index(part.text().trim_end_matches('.'))
+        })
+        .filter(|&endpoint| activity.role(endpoint) == EndpointRole::Node)
+        .collect()
+}
+
 /// Returns the times that `text` states, such as `1.204 s`.
 pub(super) fn times_in(text: &str) -> Vec<String> {
     parts(text)
@@ -94,20 +124,14 @@ pub(super) fn cited_items(
         .iter()
         .filter_map(|&index| records.message_row(Record::Operation(index)))
         .collect();
-    // The line of a fault says when it ended.
-    let is_repair_of_cited_fault = |record: Record| {
-        records.faults.iter().any(|fault| {
-            fault.repair.map(Record::Fault) == Some(record)
-                && activity
-                    .story
-                    .iter()
-                    .any(|event| event.record == Record::Fault(fault.index))
-        })
-    };
     for (index, event) in activity.story.iter().enumerate() {
         if let Some(row) = records.message_row(event.record) {
             rows.push(row);
-        } else if !is_repair_of_cited_fault(event.record) {
+        } else if let Record::Fault(entry) = event.record {
+            // The line of a fault also says when it ended.
+            let faults = records.faults.iter().filter(|fault| fault.index == entry);
+            items.extend(faults.filter_map(|fault| activity.fault_item(fault)));
+        } else {
             items.insert(Item::Event(index));
         }
     }
@@ -117,7 +141,12 @@ pub(super) fn cited_items(
         rows.push(row);
     }
     for row in rows {
-        items.insert(Item::Message(activity.request_of(row).unwrap_or(row)));
+        let request = activity.request_of(row).unwrap_or(row);
+        // The relayed copies of a request share its reply, and show which node served it.
+        let answer = activity.message(request).answer;
+        let copies = (request..answer.unwrap_or(request + 1))
+            .filter(|&copy| activity.message(copy).answer == answer);
+        items.extend(copies.map(Item::Message));
     }
     items
 }

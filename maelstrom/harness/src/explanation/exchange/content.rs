@@ -57,7 +57,6 @@ impl Activity<'_> {
         let request = self.message(row);
         let closing = self.closing(row);
         self.steps_from(request.dest, self.start(Item::Message(row)))
-            .iter()
             .take_while(|(moment, _)| *moment < closing)
             .any(|&(_, step)| {
                 matches!(step, Step::Sent(copy) if table.rows[copy].kind == request.kind
@@ -103,6 +102,7 @@ impl Activity<'_> {
     fn has_text(&self, row: Row, value: &Value) -> bool {
         let json = value.to_plain_json();
         let body = self.records.table.body(self.message(row));
-        json.is_array() || json.is_object() || body.contains(&key_text(&json))
+        self.records.budget.spend(body.len())
+            && (json.is_array() || json.is_object() || body.contains(&key_text(&json)))
     }
 }

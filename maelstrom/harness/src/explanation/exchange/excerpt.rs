@@ -6,16 +6,11 @@ use std::collections::{BTreeSet, VecDeque};
 use super::activity::{Item, Moment};
 use super::scope::Scope;
 use super::strands::Strand;
-use crate::check::exchange::ExchangeEvent;
+use crate::check::exchange::{ExchangeEvent, TEXT_WIDTH};
 use crate::text::log_line_kind;
 
-/// The exchange has more lines than this only if the cited items need them. With the headline and
-/// the commands, a failure then fits in about 30 lines.
+/// The exchange has more lines than this, apart from its gaps, only if the cited items need them.
 const LINES_MAX: usize = 13;
-
-/// With more gaps than this, one line at the end counts them all. The gaps would otherwise crowd
-/// out the messages.
-const GAPS_MAX: usize = 2;
 
 /// Each end of a strand has this many items, which bounds the time for comparing their bodies.
 const END_LEN_MAX: usize = 100;
@@ -26,34 +21,29 @@ pub(super) struct Excerpt {
 }
 
 impl Excerpt {
-    /// Returns the number of lines after wrapping.
+    /// Returns the number of lines after wrapping, without the gaps.
     fn height(&self) -> usize {
-        self.lines.iter().map(|event| event.lines().len()).sum()
+        self.lines
+            .iter()
+            .filter(|event| event.omitted == 0)
+            .map(|event| event.text.chars().count().div_ceil(TEXT_WIDTH))
+            .sum()
     }
-}
-
-/// The items that are not shown.
-struct Remainder {
-    /// In the order of the record.
-    items: Vec<(Moment, Item)>,
 }
 
 impl Scope<'_> {
     /// Returns the anchors, and as much of both ends of each strand as fits.
     pub fn excerpt(&self, strands: &[Strand]) -> Excerpt {
-        let mut remainder = Remainder {
-            items: strands
-                .iter()
-                .flatten()
-                .chain(&self.further_faults())
-                .map(|&item| (self.activity.start(item), item))
-                .collect(),
-        };
-        remainder.items.sort();
-        remainder.items.dedup();
+        let mut all: Vec<(Moment, Item)> = strands
+            .iter()
+            .flatten()
+            .chain(&self.further_faults())
+            .map(|&item| (self.activity.start(item), item))
+            .collect();
+        all.sort();
+        all.dedup();
 
-        let mut excerpt = self.lay_out(self.anchors.clone(), &remainder);
-        let mut covered = self.covered_by(&excerpt.items);
+        let mut excerpt = self.lay_out(self.anchors.clone(), &all);
         let mut strands: Vec<VecDeque<Item>> = strands
             .iter()
             .map(|strand| self.ends_of_runs(strand))
@@ -70,15 +60,14 @@ impl Scope<'_> {
             // A strand is done once it is empty, or one of its items does not fit.
             strands.retain_mut(|strand| {
                 let mut ends = std::iter::from_fn(|| take_end(strand));
-                let Some(item) = ends.find(|item| !covered.contains(item)) else {
+                let Some(item) = ends.find(|item| !excerpt.items.contains(item)) else {
                     return false;
                 };
                 let mut items = excerpt.items.clone();
                 items.insert(item);
-                let longer = self.lay_out(items, &remainder);
+                let longer = self.lay_out(items, &all);
                 let fits = longer.height() <= LINES_MAX.max(excerpt.height());
                 if fits {
-                    covered = self.covered_by(&longer.items);
                     excerpt = longer;
                 }
                 fits
@@ -125,62 +114,34 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns the items, and the copies that their lines mention. A copy for one of the subject's
-    /// nodes needs its own line.
-    fn covered_by(&self, items: &BTreeSet<Item>) -> BTreeSet<Item> {
-        let mut covered = items.clone();
-        for &item in items {
-            if let Item::Message(row) = item {
-                covered.extend(
-                    self.copies_for_bystanders(row)
-                        .into_iter()
-                        .map(Item::Message),
-                );
-            }
-        }
-        covered
-    }
-
-    /// Returns the lines of `items`, with the counts of what is missing in between.
-    fn lay_out(&self, items: BTreeSet<Item>, remainder: &Remainder) -> Excerpt {
-        let lines = self.lines(&items);
-        let covered: BTreeSet<(Moment, Item)> = self
-            .covered_by(&items)
-            .into_iter()
-            .map(|item| (self.activity.start(item), item))
-            .filter(|entry| remainder.items.binary_search(entry).is_ok())
+    /// Returns the lines of `items` and of the faults that dropped them. Each gap counts what is missing from `all`, which
+    /// is in the order of the record.
+    fn lay_out(&self, mut items: BTreeSet<Item>, all: &[(Moment, Item)]) -> Excerpt {
+        let activity = self.activity;
+        let faults: Vec<Item> = items
+            .iter()
+            .filter_map(|item| item.row())
+            .flat_map(|row| activity.with_reply(row))
+            .filter_map(|row| activity.records.fault_that_dropped(activity.message(row)))
+            .filter_map(|fault| activity.fault_item(fault))
             .collect();
-        let missing_before = |end: Moment| {
-            let all = remainder.items.partition_point(|(moment, _)| *moment < end);
-            all - covered.iter().filter(|(moment, _)| *moment < end).count()
-        };
-        let missing_count = remainder.items.len() - covered.len();
-
-        let mut events = Vec::new();
-        let mut counted = 0;
-        for (moment, line) in lines {
-            let count = missing_before(moment) - counted;
+        items.extend(faults);
+        let mut missing = all
+            .iter()
+            .filter(|(_, item)| !items.contains(item))
+            .peekable();
+        let mut lines = Vec::new();
+        for (moment, line) in self.lines(&items) {
+            let count =
+                std::iter::from_fn(|| missing.next_if(|(other, _)| *other < moment)).count();
             if count > 0 {
-                events.push(ExchangeEvent::gap(moment.at_us, count, "more"));
+                lines.push(ExchangeEvent::gap(moment.at_us, count));
             }
-            counted += count;
-            events.push(line);
+            lines.push(line);
         }
-        let end_us = events.last().map_or(0, |event| event.at_us);
-        if missing_count > counted {
-            events.push(ExchangeEvent::gap(end_us, missing_count - counted, "more"));
+        if let Some(&&(moment, _)) = missing.peek() {
+            lines.push(ExchangeEvent::gap(moment.at_us, missing.count()));
         }
-        if events.iter().filter(|event| event.omitted > 0).count() > GAPS_MAX {
-            events.retain(|event| event.omitted == 0);
-            events.push(ExchangeEvent::gap(
-                end_us,
-                missing_count,
-                "more, between these lines",
-            ));
-        }
-        Excerpt {
-            items,
-            lines: events,
-        }
+        Excerpt { items, lines }
     }
 }

@@ -47,10 +47,11 @@ pub(super) fn find(records: &Records<'_>, log: &Log, warnings: &[Warning]) -> Ex
     for &item in &excerpt.items {
         match item {
             Item::Message(row) => {
-                send_times.insert(activity.message(row).sent_us);
-                if let Some(reply) = activity.reply(row) {
-                    send_times.insert(reply.sent_us);
-                }
+                send_times.extend(
+                    activity
+                        .with_reply(row)
+                        .map(|row| activity.message(row).sent_us),
+                );
             }
             Item::Log(index) => log_lines.push(log.lines[index].clone()),
             Item::Event(_) | Item::Fault(_) => {}

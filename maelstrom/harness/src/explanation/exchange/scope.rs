@@ -8,17 +8,17 @@ use serde_json::{Value as Json, json};
 
 use super::activity::{Activity, Item, Moment};
 use super::citations::{
-    cited_items, headline, operations_in, times_in, unanswered_requests_in_breach,
+    cited_items, headline, key_in, nodes_in, operations_in, times_in, unanswered_requests_in_breach,
 };
 use crate::edn::Value;
-use crate::explanation::Record;
+use crate::explanation::Picture;
 use crate::explanation::onset::Service;
 use crate::explanation::phrases::Subject;
 use crate::explanation::records::{Row, to_history_time};
 use crate::text::{list, list_nodes};
 use crate::trace::EndpointRole;
 use crate::warning::Warning;
-use crate::workload::normalize;
+use crate::workload::{Effect, normalize};
 
 /// What went wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl<'a> Scope<'a> {
         );
         let mut requests = client_requests(activity, &anchors);
 
-        let subject = find_subject(activity, &requests, &named_operations);
+        let subject = find_subject(activity, &requests, &headline);
         let topic = find_topic(activity, &requests, &subject);
         if let [request] = requests[..]
             && messages_among(&anchors).next() == Some(Item::Message(request))
@@ -72,6 +72,10 @@ impl<'a> Scope<'a> {
         {
             anchors.insert(Item::Message(earlier));
             requests.insert(0, earlier);
+        }
+
+        for node in nodes_in(activity, &headline) {
+            anchors.extend(missing_witness(activity, &anchors, &subject, node));
         }
 
         let from = messages_among(&anchors)
@@ -99,7 +103,7 @@ impl<'a> Scope<'a> {
         Some(scope)
     }
 
-    /// Adds the faults that hit the nodes and that the story does not have. A request may fail
+    /// Adds the faults that hit the nodes. A request may fail
     /// because of any node.
     fn add_faults(&mut self) {
         let activity = self.activity;
@@ -109,44 +113,24 @@ impl<'a> Scope<'a> {
             _ => self.node_names(),
         };
         let mut places = Vec::new();
-        for &item in &self.anchors {
-            let Item::Message(row) = item else { continue };
-            let end = if activity.is_from_client(row) {
-                activity.closing(row)
-            } else {
-                activity.end(item)
-            };
-            for moment in [activity.start(item), end] {
-                places.extend(
-                    nodes
-                        .iter()
-                        .map(|node| (node.as_str(), to_history_time(moment.at_us))),
-                );
-            }
+        let closings = self.requests.iter().map(|&row| activity.closing(row));
+        let starts = messages_among(&self.anchors).map(|item| activity.start(item));
+        for moment in starts.chain(closings).chain([*self.period.end()]) {
+            let time = to_history_time(moment.at_us);
+            places.extend(nodes.iter().map(|node| (node.as_str(), time)));
         }
         let mut hits = records.faults_that_hit(&places);
         // Beside a fault that is blamed, only a kill is worth a line. The others are counted.
-        if records.results.cause_name().is_some()
-            && records
-                .faults
-                .iter()
-                .any(|fault| self.cites_fault(fault.index))
-        {
+        let cites_fault = self
+            .anchors
+            .iter()
+            .any(|item| matches!(item, Item::Fault(_)));
+        if cites_fault && records.results.cause_name().is_some() {
             hits.retain(|fault| fault.name == "kill");
         }
-        for (index, fault) in records.faults.iter().enumerate() {
-            if hits.iter().any(|hit| hit.index == fault.index) && !self.cites_fault(fault.index) {
-                self.anchors.insert(Item::Fault(index));
-            }
+        for fault in hits {
+            self.anchors.extend(activity.fault_item(fault));
         }
-    }
-
-    /// Returns whether the story has the nemesis's entry with this history index.
-    pub fn cites_fault(&self, index: usize) -> bool {
-        self.activity
-            .story
-            .iter()
-            .any(|event| event.record == Record::Fault(index))
     }
 
     /// Returns the names of the nodes, in display order.
@@ -198,14 +182,22 @@ impl<'a> Scope<'a> {
 }
 
 /// Returns the subject of the diagnosis. If that has neither a key nor a value, derives them from
-/// the cited `requests`.
-fn find_subject(activity: &Activity<'_>, requests: &[Row], named_operations: &[usize]) -> Subject {
+/// the headline, or else from the cited `requests`.
+fn find_subject(activity: &Activity<'_>, requests: &[Row], headline: &str) -> Subject {
     let mut subject = activity.records.results.subject.clone();
     if subject.key.is_none() && subject.member.is_none() {
-        let mut keys = shared_keys(activity, requests).into_iter();
+        let is_cycle = activity
+            .records
+            .results
+            .diagnosis()
+            .is_some_and(|story| matches!(story.picture, Picture::Cycle(_)));
+        let mut keys = match key_in(activity, headline) {
+            Some(key) if !is_cycle => BTreeSet::from([key]).into_iter(),
+            _ => shared_keys(activity, requests).into_iter(),
+        };
         subject.key = keys.next();
         subject.other_keys = keys.collect();
-        if named_operations.len() > 1 && subject.other_keys.is_empty() {
+        if operations_in(headline).len() > 1 && subject.other_keys.is_empty() {
             subject.member = written_value(activity, requests, &subject);
         }
     }
@@ -227,19 +219,14 @@ fn find_topic(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> T
 }
 
 fn messages_among(items: &BTreeSet<Item>) -> impl Iterator<Item = Item> {
-    items
-        .iter()
-        .copied()
-        .filter(|item| matches!(item, Item::Message(_)))
+    items.iter().copied().filter(|item| item.row().is_some())
 }
 
 fn client_requests(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Vec<Row> {
     items
         .iter()
-        .filter_map(|&item| match item {
-            Item::Message(row) if activity.is_from_client(row) => Some(row),
-            _ => None,
-        })
+        .filter_map(|item| item.row())
+        .filter(|&row| activity.is_from_client(row))
         .collect()
 }
 
@@ -301,17 +288,37 @@ fn last_right(
     })
 }
 
+/// If no anchor shows `node`, returns a message to it that has the subject's value or key. Without
+/// either, a message of a cited type will do. Prefers the first one after the anchors.
+fn missing_witness(
+    activity: &Activity<'_>,
+    anchors: &BTreeSet<Item>,
+    subject: &Subject,
+    node: usize,
+) -> Option<Item> {
+    let cited = || anchors.iter().filter_map(|item| item.row());
+    if nodes_of_messages(activity, anchors).contains(&node) {
+        return None;
+    }
+    let concerns_subject = |row: Row| match (&subject.key, &subject.member) {
+        (Some(_), _) => activity.has_any_key(row, &subject.keys()),
+        (None, Some(value)) => activity.has_value(row, Effect::NO_KEY, value),
+        (None, None) => {
+            cited().any(|other| activity.message(other).kind == activity.message(row).kind)
+        }
+    };
+    let end = activity.records.table.rows.len();
+    let last = cited().max().unwrap_or(end);
+    (last..end)
+        .chain((0..last).rev())
+        .filter(|&row| activity.message(row).dest == node)
+        .find(|&row| activity.with_reply(row).any(concerns_subject))
+        .map(|row| activity.item(row))
+}
+
 /// Returns the nodes of the cited messages, of their replies and of the blamed link.
 fn nodes(activity: &Activity<'_>, anchors: &BTreeSet<Item>, subject: &Subject) -> BTreeSet<usize> {
-    let mut nodes = BTreeSet::new();
-    for &item in anchors {
-        if let Item::Message(row) = item {
-            nodes.extend(node_ends(activity, row));
-            if let Some(reply) = activity.message(row).answer {
-                nodes.extend(node_ends(activity, reply));
-            }
-        }
-    }
+    let mut nodes = nodes_of_messages(activity, anchors);
     // An event's place is the node that served a forwarded request.
     let places = activity
         .story
@@ -330,9 +337,12 @@ fn nodes(activity: &Activity<'_>, anchors: &BTreeSet<Item>, subject: &Subject) -
     nodes
 }
 
-fn node_ends<'a>(activity: &'a Activity<'_>, row: Row) -> impl Iterator<Item = usize> + 'a {
-    let message = activity.message(row);
-    [message.src, message.dest]
-        .into_iter()
+fn nodes_of_messages(activity: &Activity<'_>, items: &BTreeSet<Item>) -> BTreeSet<usize> {
+    items
+        .iter()
+        .filter_map(|item| item.row())
+        .flat_map(|row| activity.with_reply(row))
+        .flat_map(|row| [activity.message(row).src, activity.message(row).dest])
         .filter(|&end| activity.role(end) == EndpointRole::Node)
+        .collect()
 }

@@ -11,8 +11,8 @@ use crate::explanation::quote::Fields;
 use crate::explanation::records::{Row, to_history_time};
 use crate::explanation::{Picture, Record};
 use crate::net::Fate;
-use crate::text::{cut_off, list_nodes, shortened};
-use crate::trace::{EndpointRole, MessageRow};
+use crate::text::cut_off;
+use crate::trace::{EndpointRole, FaultInterval, MessageRow};
 use crate::warning::format_seconds;
 
 /// The maximum number of characters that are quoted from a log line, which then takes two lines.
@@ -22,8 +22,7 @@ const LOG_CHARS_MAX: usize = 150;
 const TYPE_WIDTH_MAX: usize = 14;
 
 /// The fields keep this many columns even if the notes then continue on the next line.
-const FIELDS_WIDTH_MIN: usize = 24;
-const CITED_FIELDS_WIDTH_MIN: usize = 36;
+const FIELDS_WIDTH_MIN: usize = 36;
 
 impl Scope<'_> {
     /// Returns the lines of `items` in the order of the record.
@@ -46,40 +45,24 @@ impl Scope<'_> {
                         width = page.sender_width
                     )
                 }
-                Item::Event(index) => {
-                    let event = &activity.story[index];
-                    self.with_end_of_fault(&event.text, event.record)
-                }
-                Item::Fault(index) => {
-                    let fault = &activity.records.faults[index];
-                    self.with_end_of_fault(&describe_fault(fault), Record::Fault(fault.index))
-                }
+                Item::Event(index) => activity.story[index].text.clone(),
+                Item::Fault(index) => describe_whole_fault(&activity.records.faults[index]),
             };
             lines.push(line_at(activity.start(item), sentence, None));
         }
         lines.sort_by_key(|(moment, _)| *moment);
         lines
     }
+}
 
-    /// Returns the equal messages that went to nodes outside the subject.
-    pub fn copies_for_bystanders(&self, row: Row) -> Vec<Row> {
-        let mut copies = self.activity.copies_for_others(row);
-        copies.retain(|&copy| !self.nodes.contains(&self.activity.message(copy).dest));
-        copies
-    }
-
-    fn with_end_of_fault(&self, sentence: &str, record: Record) -> String {
-        let mut faults = self.activity.records.faults.iter();
-        match faults.find(|fault| record == Record::Fault(fault.index) && fault.repair.is_some()) {
-            Some(fault) if fault.name == "kill" => {
-                format!(
-                    "{sentence} The restart was at {}.",
-                    format_seconds(fault.to)
-                )
-            }
-            Some(fault) => format!("{sentence} That ended at {}.", format_seconds(fault.to)),
-            None => sentence.to_owned(),
-        }
+/// Describes the start of a fault, and its end if it has one.
+fn describe_whole_fault(fault: &FaultInterval) -> String {
+    let start = describe_fault(fault);
+    let end = format_seconds(fault.to);
+    match fault.repair {
+        Some(_) if fault.name == "kill" => format!("{start} The restart was at {end}."),
+        Some(_) => format!("{start} That ended at {end}."),
+        None => start,
     }
 }
 
@@ -223,19 +206,7 @@ impl<'a> Page<'a> {
         let columns = self.columns(message);
         let ending = format!("{outcome}{}", parenthesized(notes));
         let room = TEXT_WIDTH.saturating_sub(width(&columns) + width(&ending));
-        let activity = self.scope.activity;
-        let row = activity.records.row_of(message);
-        let item = Item::Message(activity.request_of(row).unwrap_or(row));
-        // A message that the headline cites continues on the next line rather than lose much.
-        let fields = if self.scope.anchors.contains(&item) {
-            self.fields(message)
-                .fitted(room.max(CITED_FIELDS_WIDTH_MIN))
-        } else {
-            shortened(
-                &self.fields(message).fitted(room),
-                room.max(FIELDS_WIDTH_MIN),
-            )
-        };
+        let fields = self.fields(message).fitted(room.max(FIELDS_WIDTH_MIN));
         format!("{columns}{fields}{ending}").trim_end().to_owned()
     }
 
@@ -325,15 +296,6 @@ impl<'a> Page<'a> {
             && let Some(note) = self.named_completion(row, start)
         {
             notes.push(note);
-        }
-        let bystanders: BTreeSet<&String> = self
-            .scope
-            .copies_for_bystanders(row)
-            .into_iter()
-            .map(|copy| &records.table.endpoints[activity.message(copy).dest])
-            .collect();
-        if !bystanders.is_empty() {
-            notes.push(format!("also sent to {}", list_nodes(bystanders)));
         }
         notes
     }

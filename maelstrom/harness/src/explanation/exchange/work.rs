@@ -1,8 +1,9 @@
 //! Follows what a node did for one request: the messages that it sent, the answers that it waited
 //! for, and its log lines.
 //!
-//! A message is work for a request if it has the request's key, or if the node's latest input
-//! belonged to the request. That only decides what is shown, and no sentence rests on it.
+//! A message is work for a request if the node's latest input belonged to the request. While no other
+//! request is open, so is one that has the request's key or goes to a service. That only decides what
+//! is shown, and no sentence rests on it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,11 +26,8 @@ const HOPS_MAX: usize = 2;
 
 impl Activity<'_> {
     /// Returns the work for a request, including that of the peers for which its node waited.
-    pub fn work_for(&self, request: Row) -> Vec<Item> {
-        let mut work = self.follow(request, &self.keys_of(request), HOPS_MAX);
-        work.sort_by_key(|&item| self.start(item));
-        work.dedup();
-        work
+    pub fn work_for(&self, request: Row) -> BTreeSet<Item> {
+        self.follow(request, &self.keys_of(request), HOPS_MAX)
     }
 
     /// Returns the moment of a request's reply, or else of its timeout.
@@ -44,39 +42,15 @@ impl Activity<'_> {
     /// Returns the clients' requests that were open when a node sent `message`.
     pub fn open_requests(&self, message: Row) -> Vec<Row> {
         let sending = Moment::of_sending(self.message(message));
-        let earliest = to_history_time(sending.at_us).saturating_sub(TIMEOUT);
-        self.steps_from(self.message(message).src, Moment::before(earliest))
-            .iter()
-            .take_while(|(moment, _)| *moment < sending)
-            .filter_map(|&(_, step)| match step {
-                Step::Received(row) if self.is_from_client(row) => Some(row),
-                _ => None,
-            })
-            .filter(|&row| sending < self.closing(row))
+        self.records
+            .open_requests(message)
+            .filter(|&row| self.is_from_client(row) && sending < self.closing(row))
             .collect()
     }
 
-    /// Returns the keys of the clients' requests that a node received from a timeout before
-    /// `request` until its reply.
-    pub fn keys_near(&self, request: Row) -> Vec<Value> {
-        let message = self.message(request);
-        let earliest = to_history_time(message.sent_us).saturating_sub(TIMEOUT);
-        let closing = self.closing(request);
-        let keys: BTreeSet<Value> = self
-            .steps_from(message.dest, Moment::before(earliest))
-            .iter()
-            .take_while(|(moment, _)| *moment < closing)
-            .flat_map(|&(_, step)| match step {
-                Step::Received(row) if self.is_from_client(row) => self.keys_of(row),
-                _ => Vec::new(),
-            })
-            .collect();
-        keys.into_iter().collect()
-    }
-
     /// Returns the work for a request, and recursively that for the calls which its node awaited.
-    fn follow(&self, request: Row, keys: &[Value], hops_left: usize) -> Vec<Item> {
-        let mut work = Handler::new(self, request, keys).map_or_else(Vec::new, Handler::run);
+    fn follow(&self, request: Row, keys: &[Value], hops_left: usize) -> BTreeSet<Item> {
+        let mut work = Handler::new(self, request, keys).map_or_else(BTreeSet::new, Handler::run);
         if hops_left == 0 {
             return work;
         }
@@ -121,7 +95,7 @@ struct Handler<'a> {
     /// The peers that got a message which expects no reply. The next message from each may
     /// acknowledge it.
     notified_peers: BTreeSet<usize>,
-    work: Vec<Item>,
+    work: BTreeSet<Item>,
 }
 
 impl<'a> Handler<'a> {
@@ -138,15 +112,15 @@ impl<'a> Handler<'a> {
             is_latest_input_own: true,
             latest_input_us: arrival.at_us,
             notified_peers: BTreeSet::new(),
-            work: Vec::new(),
+            work: BTreeSet::new(),
         })
     }
 
-    fn run(mut self) -> Vec<Item> {
+    fn run(mut self) -> BTreeSet<Item> {
         let activity = self.activity;
         let node = activity.message(self.request).dest;
         // The first step is the arrival itself.
-        for &(moment, step) in &activity.steps_from(node, self.arrival)[1..] {
+        for &(moment, step) in activity.steps_from(node, self.arrival).skip(1) {
             let trigger = self.trigger_at(moment);
             // A node may reply first, and then pass a write on.
             if moment > self.closing && trigger != Trigger::OwnInput {
@@ -157,7 +131,7 @@ impl<'a> Handler<'a> {
                 Step::Sent(row) if self.is_work(row, trigger) => self.send(row),
                 // The handler's own timeout would be set off by a timer.
                 Step::Logged(index) if trigger != Trigger::OtherInput => {
-                    self.work.push(Item::Log(index));
+                    self.work.insert(Item::Log(index));
                 }
                 Step::Sent(_) | Step::Logged(_) => {}
             }
@@ -184,7 +158,7 @@ impl<'a> Handler<'a> {
         let sender = self.activity.message(row).src;
         self.is_latest_input_own = moment < self.closing && self.notified_peers.remove(&sender);
         if self.is_latest_input_own {
-            self.work.push(Item::Message(row));
+            self.work.insert(Item::Message(row));
         }
     }
 
@@ -193,8 +167,7 @@ impl<'a> Handler<'a> {
         if message.msg_id.is_none() || self.activity.request_of(row).is_some() {
             self.notified_peers.insert(message.dest);
         }
-        self.work
-            .push(Item::Message(self.activity.request_of(row).unwrap_or(row)));
+        self.work.insert(self.activity.item(row));
     }
 
     /// Returns whether the node sent the message `row` as part of handling this request.
@@ -217,25 +190,15 @@ impl<'a> Handler<'a> {
             Trigger::OtherInput => false,
             Trigger::Timer => self.is_retry(row),
         };
-        let has_own_key = activity.has_any_key(row, self.keys);
-        if !follows_own_step && !has_own_key && !activity.is_to_service(row) {
-            return false;
-        }
-        let mut rivals = activity.open_requests(row);
-        rivals.retain(|&rival| rival != self.request);
-        if rivals.is_empty() {
-            return true;
-        }
-        let rival_keys: Vec<Value> = rivals
-            .iter()
-            .flat_map(|&rival| activity.keys_of(rival))
-            .collect();
-        // Other requests are open too, so the keys decide if they tell the requests apart.
-        if has_own_key == activity.has_any_key(row, &rival_keys) {
-            follows_own_step
-        } else {
-            has_own_key
-        }
+        let has_no_rival = || {
+            activity
+                .open_requests(row)
+                .iter()
+                .all(|&open| open == self.request)
+        };
+        follows_own_step
+            || ((activity.is_to_service(row) || activity.has_any_key(row, self.keys))
+                && has_no_rival())
     }
 
     /// Returns whether a call repeats an earlier call for this request.

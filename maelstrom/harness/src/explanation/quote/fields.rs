@@ -1,5 +1,7 @@
 //! Quotes the fields of a message as `name=value`, within the width of a line.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
 use super::VALUE_LEN_MAX;
@@ -12,6 +14,10 @@ const VALUE_LENS: [usize; 3] = [VALUE_LEN_MAX, 44, 28];
 
 /// The length of values on a line that is too long even so.
 const VALUE_LEN_MIN: usize = 14;
+
+/// Abridging does not shorten deep nesting, so a value that is still longer keeps only its ends. A
+/// transaction whose steps are all abridged is shorter.
+const NESTED_LEN_MAX: usize = 6 * VALUE_LEN_MAX;
 
 /// The fields of a message's body, with the key first.
 pub(in crate::explanation) struct Fields<'a> {
@@ -87,29 +93,26 @@ impl<'a> Fields<'a> {
         if let Some(text) = [with_id].into_iter().chain(abridged).find(fits) {
             return text;
         }
-        while !fits(&self.render(VALUE_LEN_MIN))
-            && let Some(index) = self.longest_other_field()
-        {
-            self.fields.remove(index);
-            self.is_partial = true;
+        // Keep the fields about the subject, or else the shortest one, and then as many others as fit.
+        let width = |field| self.render_field(field, VALUE_LEN_MIN).chars().count();
+        let mut ranked = Vec::from_iter(&self.fields);
+        ranked.sort_by_cached_key(|field| (!self.is_about_subject(field), width(field)));
+        let mut kept = BTreeSet::new();
+        let mut total = " …".chars().count();
+        for field in ranked {
+            total += width(field);
+            if total <= room || kept.is_empty() || self.is_about_subject(field) {
+                kept.insert(field.0.clone());
+            }
         }
+        self.is_partial |= kept.len() < self.fields.len();
+        self.fields.retain(|(name, _)| kept.contains(name));
         self.render(VALUE_LEN_MIN)
     }
 
     fn is_about_subject(&self, (name, value): &(String, Json)) -> bool {
         let is_key_field = name == "key" && self.subject.key.is_some();
         self.subject.is_in(value) || is_key_field
-    }
-
-    /// Returns the index of the longest field that is not about the subject. The last remaining
-    /// field stays.
-    fn longest_other_field(&self) -> Option<usize> {
-        if self.fields.len() < 2 {
-            return None;
-        }
-        (0..self.fields.len())
-            .filter(|&index| !self.is_about_subject(&self.fields[index]))
-            .max_by_key(|&index| self.render_field(&self.fields[index], VALUE_LEN_MIN).len())
     }
 
     /// Returns the fields, each after a space.
@@ -126,11 +129,9 @@ impl<'a> Fields<'a> {
     }
 
     fn render_field(&self, (name, value): &(String, Json), len_max: usize) -> String {
-        format!(
-            " {}={}",
-            name.escape_debug(),
-            self.subject.quote_within(value, len_max)
-        )
+        let quote = self.subject.quote_within(value, len_max);
+        let quote = self.subject.quote_string(&quote, NESTED_LEN_MAX);
+        format!(" {}={quote}", name.escape_debug())
     }
 }
 

@@ -148,6 +148,15 @@ impl Subject {
             }
             shown.insert(index, text);
         }
+        // The first offset of a poll's reply shows whether it skipped any.
+        if let [Item { name: None, value }, ..] = items
+            && is_pair(value)
+            && !relevance.iter().any(|item| item.has_key)
+        {
+            shown
+                .entry(0)
+                .or_insert_with(|| self.quote_within(value, len_max));
+        }
         let mut texts: Vec<&str> = (0..items.len())
             .map(|index| shown.get(&index).map_or("…", String::as_str))
             .collect();
@@ -228,13 +237,13 @@ fn concerns_key(Item { name, value }: Item<'_>, key: &Value) -> bool {
         || !entries(value, &text).is_empty()
 }
 
-/// Returns the index of the first number in a list that is nearest to `target`.
+/// Returns the index of the first number in a list that is nearest to `target`. A pair stands for its value.
 fn nearest_number(items: &[Item<'_>], target: i64) -> Option<usize> {
     items
         .iter()
         .enumerate()
         .filter(|(_, item)| item.name.is_none())
-        .filter_map(|(index, item)| Some((index, item.value.as_i64()?)))
+        .filter_map(|(index, item)| Some((index, item.value.as_i64().or(item.value[1].as_i64())?)))
         .min_by_key(|(_, number)| number.abs_diff(target))
         .map(|(index, _)| index)
 }

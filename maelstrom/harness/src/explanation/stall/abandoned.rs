@@ -45,10 +45,12 @@ pub(super) fn detect_blocked_sender<'a>(
 
 /// Returns whether requests of this type fetch data, judging by their successful replies.
 fn is_pull(wait: &Wait<'_>, request: &MessageRow) -> bool {
-    wait.server_requests()
-        .filter(|other| other.kind == request.kind && !wait.records.is_refused(other))
-        .filter_map(|other| wait.records.answer(other))
-        .any(|reply| !wait.table.data(reply).is_empty())
+    wait.records.budget.spend(wait.requests.len())
+        && wait
+            .server_requests()
+            .filter(|other| other.kind == request.kind && !wait.records.is_refused(other))
+            .filter_map(|other| wait.records.answer(other))
+            .any(|reply| !wait.table.data(reply).is_empty())
 }
 
 /// Returns whether a request from before the middle of the wait was lost or never answered.
@@ -62,11 +64,10 @@ fn is_abandoned(wait: &Wait<'_>, row: &MessageRow) -> bool {
 
 /// Returns the request or its reply, whichever the network dropped.
 fn dropped_part<'a>(wait: &Wait<'a>, row: &'a MessageRow) -> Option<&'a MessageRow> {
-    let is_dropped = |row: &MessageRow| row.received_us.is_none() && row.fate.is_some();
-    if is_dropped(row) {
-        return Some(row);
-    }
-    wait.records.answer(row).filter(|reply| is_dropped(reply))
+    [row]
+        .into_iter()
+        .chain(wait.records.answer(row))
+        .find(|part| part.is_dropped())
 }
 
 /// Returns a copy of `draft` with the abandoned message, and the fault that dropped it, if any.

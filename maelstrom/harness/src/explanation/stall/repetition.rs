@@ -184,6 +184,9 @@ pub(super) fn outcome(wait: &Wait<'_>, reply: &MessageRow) -> String {
 
 /// Returns whether `copies` contains at least [`RETRIES_MIN`] retries in a row.
 pub(super) fn are_retries(wait: &Wait<'_>, copies: &[Call<'_>]) -> bool {
+    if !wait.records.budget.spend(wait.requests.len()) {
+        return false;
+    }
     // A client's request may also arrive through another node.
     let client_kinds = BTreeSet::from_iter(wait.client_requests().map(|row| row.kind));
     let arrivals: BTreeSet<i64> = wait

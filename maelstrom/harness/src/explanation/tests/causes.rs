@@ -329,7 +329,7 @@ fn stale_read_is_blamed_on_the_serving_node() {
     };
     assert_eq!(
         explanation("").cause.unwrap(),
-        "n0 answered the forwarded read from its own state, without asking another node"
+        "n0 answered the forwarded read from its own state"
     );
     assert_eq!(
         explanation("\n42 n0 n1 confirm\n43 n1 n0 confirm_ok").cause_name,

@@ -502,3 +502,59 @@ fn log_anomaly_is_explained_although_the_verdict_is_unknown() {
     };
     assert_eq!(headline(r#"{"a" []}"#), headline("{}"));
 }
+
+#[test]
+fn spent_budget_leaves_the_anomaly_without_a_cause() {
+    let history = notation::history(LOST_VALUE_HISTORY);
+    let settings = Settings::new(&Broadcast, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
+    let results = check::check(&history, &Broadcast, &settings, None);
+    let read = r#"[100000,3,"c7","n2",10,{"type":"read"}]"#;
+    let log = format!("{}\n{read}\n", REQUESTS.join("\n"));
+    let table = MessageTable::read(log.as_bytes()).unwrap();
+    let records = Records::new(Decoder::of(&Broadcast), &results, &history, Some(&table));
+    let examples = anomaly::examples(&records);
+    let (attribution, example) = cause::find(&records, &examples).remove(0);
+    assert!(attribution.cause.is_some());
+
+    records.budget.spend(usize::MAX);
+    assert!(cause::find(&records, &examples).is_empty());
+    let story = example.explain(attribution).story;
+    assert_eq!(
+        (story.cause_name, story.evidence),
+        (None, Some(Evidence::SearchTooLong))
+    );
+    assert!(!story.events.is_empty());
+}
+
+#[test]
+fn reply_to_an_earlier_call_rules_out_a_local_answer() {
+    let history = "0 invoke write [3 7]\n0 ok write [3 7]\n0 invoke write [3 8]\n0 ok write [3 8]
+                   1 invoke read [3 nil]\n1 ok read [3 7]";
+    let log = [
+        r#"[15000,0,"n0","n1",null,{"type":"confirm_ok","in_reply_to":9}]"#,
+        r#"[20000,1,"c5","n0",2,{"type":"write","key":3,"value":8,"msg_id":1}]"#,
+        "[20000,1]",
+        r#"[30000,2,"n0","c5",null,{"type":"write_ok","in_reply_to":1}]"#,
+        r#"[40000,3,"c6","n1",4,{"type":"read","key":3,"msg_id":1}]"#,
+        "[40000,3]",
+    ];
+    let reply = r#"[50000,4,"n1","c6",null,{"type":"read_ok","value":7,"in_reply_to":1}]"#;
+    let cause =
+        |end: [&str; 2]| explain_run(&LinKv, history, &[&log[..], &end].concat()).cause_name;
+    assert_eq!(cause([reply, "[50000,0]"]), Some("local-answer"));
+    assert_eq!(cause(["[50000,0]", reply]), None);
+}
+
+#[test]
+fn quoted_poll_keeps_its_start_and_the_place_of_the_missing_message() {
+    let pairs: Vec<[i64; 2]> = (0..60)
+        .filter(|&offset| offset != 30)
+        .map(|offset| [offset, offset + 100])
+        .collect();
+    let quote = phrases::Subject::value_of(&"9".into(), &130.into())
+        .quote(&serde_json::json!({ "9": pairs }));
+    assert!(
+        quote.starts_with(r#"{"9":[[0,100],…"#) && quote.contains("[29,129],[31,131]"),
+        "{quote}"
+    );
+}

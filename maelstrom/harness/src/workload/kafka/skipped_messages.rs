@@ -41,7 +41,7 @@ impl Audit for SkippedMessages {
 
 impl SkippedMessages {
     fn find_skips<'a>(&self, run: &CompletedRun<'a>) -> Vec<Skip<'a>> {
-        let logs = acknowledged_sends(run);
+        let mut logs = acknowledged_sends(run);
         let mut consumers: BTreeMap<Process, Consumer<'_>> = BTreeMap::new();
         let mut skips = Vec::new();
         for operation in run.history.clients() {
@@ -52,8 +52,8 @@ impl SkippedMessages {
                 ("poll", Kind::Ok) => {
                     for (key, offsets) in polled_offsets(run, operation) {
                         let start = consumer.advance(key, &offsets);
-                        if let Some(log) = logs.get(key) {
-                            skips.extend(Skip::find(operation, key, start, &offsets, log));
+                        if let Some(log) = logs.get_mut(key) {
+                            skips.extend(Skip::take(operation, key, start, &offsets, log));
                         }
                     }
                 }
@@ -130,19 +130,26 @@ struct Skip<'a> {
 }
 
 impl<'a> Skip<'a> {
-    fn find(
+    /// Removes the messages that a poll skipped from `log`, so that each counts only once.
+    fn take(
         poll: &'a Operation,
         key: &'a str,
         start: Option<i64>,
         offsets: &[i64],
-        log: &Log<'a>,
+        log: &mut Log<'a>,
     ) -> Option<Skip<'a>> {
         let last = *offsets.last()?;
-        let mut skipped = log
+        let skipped: Vec<i64> = log
             .range(start.unwrap_or(offsets[0])..)
-            .take_while(|(offset, _)| **offset < last)
-            .filter(|(offset, _)| offsets.binary_search(offset).is_err());
-        let (&offset, &send) = skipped.next()?;
+            .map(|(&offset, _)| offset)
+            .take_while(|&offset| offset < last)
+            .filter(|offset| offsets.binary_search(offset).is_err())
+            .collect();
+        let offset = *skipped.first()?;
+        let send = log[&offset];
+        for offset in &skipped {
+            log.remove(offset);
+        }
         Some(Skip {
             poll,
             key,
@@ -150,7 +157,7 @@ impl<'a> Skip<'a> {
             offset,
             send,
             next_offset: offsets[offsets.partition_point(|polled| *polled < offset)],
-            count: 1 + skipped.count() as u64,
+            count: skipped.len() as u64,
         })
     }
 
@@ -279,6 +286,13 @@ mod tests {
             warnings_of(&SkippedMessages::default(), &operations),
             [""; 0]
         );
+    }
+
+    #[test]
+    fn message_that_two_polls_skip_counts_once() {
+        let unassign = "0 invoke assign []\n0 ok assign []\n";
+        let once = [ASSIGN, &poll(&[30])].concat();
+        assert_eq!(warnings(&[&once, unassign, &once]), warnings(&[&once]));
     }
 
     #[test]

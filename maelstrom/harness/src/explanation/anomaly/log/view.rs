@@ -1,12 +1,12 @@
 //! Extracts each operation's view of a Kafka-style log: the messages that the operation sent or polled, and their
 //! offsets.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::edn::Value;
 use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
-use crate::history::{Kind, Operation};
+use crate::history::Operation;
 
 /// The messages that one operation sent to a key, or polled from that key.
 #[derive(Clone)]
@@ -23,7 +23,7 @@ impl<'a> LogView<'a> {
     /// sent and polled messages.
     pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
-        for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
+        for operation in records.successes() {
             let mut sent_messages = Vec::new();
             let mut polled_messages = Vec::new();
             for effect in records.workload.effects(operation) {
@@ -96,7 +96,7 @@ impl<'a> LogView<'a> {
 
 /// Returns the keys of all successful sends.
 pub(in crate::explanation) fn sent_keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
-    let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
+    let completions = records.successes();
     completions
         .flat_map(|op| records.workload.writes(op))
         .map(|send| send.key)
@@ -105,15 +105,22 @@ pub(in crate::explanation) fn sent_keys<'a>(records: &Records<'a>) -> BTreeSet<&
 
 /// Returns whether the run has at least two keys, and the polls missed the last message of each key.
 pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
-    let keys = sent_keys(records);
-    let is_unpolled = |key: &&Value| {
-        let views = LogView::all_for_key(records, key);
-        let (sends, polls): (Vec<_>, Vec<_>) = views.into_iter().partition(|view| view.is_send);
-        highest_offset(&polls) < highest_offset(&sends)
-    };
-    keys.len() > 1 && keys.iter().all(is_unpolled)
-}
-
-fn highest_offset(views: &[LogView<'_>]) -> Option<i64> {
-    views.iter().flat_map(LogView::offsets).max()
+    let mut sent = BTreeMap::new();
+    let mut polled = BTreeMap::new();
+    for effect in records
+        .successes()
+        .flat_map(|op| records.workload.effects(op))
+    {
+        let offsets = if effect.is_write() {
+            &mut sent
+        } else {
+            &mut polled
+        };
+        let highest = offsets.entry(effect.key).or_insert(None);
+        *highest = effect.offset.max(*highest);
+    }
+    sent.len() > 1
+        && sent
+            .iter()
+            .all(|(key, last)| polled.get(key).unwrap_or(&None) < last)
 }

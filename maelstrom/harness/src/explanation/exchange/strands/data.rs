@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::Strand;
+use crate::edn::Value;
 use crate::explanation::exchange::activity::{Item, Moment};
 use crate::explanation::exchange::scope::{Scope, Topic};
 use crate::explanation::records::{Row, to_history_time};
@@ -44,13 +45,12 @@ impl Scope<'_> {
         previous
             .into_iter()
             .chain((start..end).filter(|&row| is_on_link(row)))
-            .map(|row| Item::Message(activity.request_of(row).unwrap_or(row)))
+            .map(|row| activity.item(row))
             .collect()
     }
 
     /// Returns the messages that carried the value, up to its first arrival at each node. Later
-    /// ones count too if they went to a service or to the node with the wrong result, or if the
-    /// blamed sender sent them.
+    /// ones count too if they went to a service or to the node with the wrong result.
     pub(super) fn with_value(&self) -> Strand {
         let activity = self.activity;
         let Some(value) = &self.subject.member else {
@@ -63,20 +63,18 @@ impl Scope<'_> {
             _ => activity.has_value(row, key, value),
         };
         let wrong_node = self.wrong_node();
-        let blamed_sender = self.blamed_sender();
         let mut updates: Vec<Row> = self.updates_in(self.period.clone()).collect();
         updates.sort_by_key(|&row| activity.start(Item::Message(row)));
 
         let mut holders = BTreeSet::new();
         let mut strand = Strand::new();
         for update in updates {
-            let carrier = self.with_reply(update).find(|&row| {
+            let carrier = activity.with_reply(update).find(|&row| {
                 let message = activity.message(row);
                 let is_new_to_receiver =
                     self.nodes.contains(&message.dest) && !holders.contains(&message.dest);
-                let is_always_shown = Some(message.src) == blamed_sender
-                    || Some(message.dest) == wrong_node
-                    || activity.is_to_service(row);
+                let is_always_shown =
+                    Some(message.dest) == wrong_node || activity.is_to_service(row);
                 (is_new_to_receiver || is_always_shown) && has_value(row)
             });
             if let Some(carrier) = carrier.map(|row| activity.message(row)) {
@@ -105,20 +103,54 @@ impl Scope<'_> {
             (is_any_update_relevant || is_for_wrong_node) && activity.has_any_key(row, &keys)
         };
         self.updates_in(self.period.clone())
-            .filter(|&row| self.with_reply(row).any(is_relevant))
+            .filter(|&row| activity.with_reply(row).any(is_relevant))
             .map(Item::Message)
             .collect()
     }
 
-    /// Returns the retries of the cited calls to nodes.
-    pub(super) fn repetitions_of_cited_calls(&self) -> Strand {
+    /// Removes the messages that are about another key than the subject's. A request that failed may
+    /// have waited for any of them.
+    pub(super) fn remove_other_keys(&self, strands: &mut [Strand]) {
         let activity = self.activity;
-        let mut calls = self.cited_calls();
-        calls.retain(|&call| !activity.is_to_service(call));
-        self.messages_in(self.period.clone())
-            .filter(|&row| calls.iter().any(|&call| activity.is_repetition(row, call)))
-            .map(Item::Message)
-            .collect()
+        let records = activity.records;
+        let keys = self.subject.keys();
+        if keys.is_empty() || matches!(self.topic, Topic::Request(_)) {
+            return;
+        }
+        let has_own_key = |row| {
+            activity
+                .with_reply(row)
+                .any(|row| activity.has_any_key(row, &keys))
+        };
+        let request_keys: Vec<Value> = self
+            .requests
+            .iter()
+            .flat_map(|&row| activity.keys_of(row))
+            .collect();
+        let names_a_key = |row: Row| {
+            let payload = records.payload(activity.message(row));
+            match &payload.name {
+                Some(name) => records.numbers_in(name).next().is_some(),
+                None => {
+                    payload.data.get("key").is_some() || activity.has_any_key(row, &request_keys)
+                }
+            }
+        };
+        // A name such as `n0-17` may have any number, unless the nodes name what they store after the clients' keys.
+        let stores_by_key = strands
+            .iter()
+            .flatten()
+            .chain(&self.anchors)
+            .filter_map(|item| item.row())
+            .any(|row| {
+                activity.is_to_service(row) && names_a_key(row) && activity.has_any_key(row, &keys)
+            });
+        let is_about_other_key = |row: Row| {
+            (stores_by_key || !activity.is_to_service(row)) && names_a_key(row) && !has_own_key(row)
+        };
+        for strand in strands {
+            strand.retain(|item| !item.row().is_some_and(is_about_other_key));
+        }
     }
 
     /// Returns every update, unless the headline narrows the subject to some calls. Then it returns
@@ -187,7 +219,6 @@ impl Scope<'_> {
     /// forwarded update stands for the client's own, and a forwarded read is left out.
     fn updates_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
         let activity = self.activity;
-        let blamed_sender = self.blamed_sender();
         let is_forwarded_read = |row: Row| {
             self.subject.key.is_some()
                 && ["read", "poll"].contains(&activity.records.kind(activity.message(row)))
@@ -203,7 +234,6 @@ impl Scope<'_> {
                 EndpointRole::Node if is_forwarded_read(row) => false,
                 EndpointRole::Node => {
                     self.nodes.contains(&message.dest)
-                        || Some(message.src) == blamed_sender
                         || activity
                             .reply(row)
                             .is_some_and(|reply| !activity.records.table.data(reply).is_empty())
@@ -218,11 +248,5 @@ impl Scope<'_> {
             Some(link) => self.activity.records.endpoint_index(&link.to),
             None => Some(self.activity.message(*self.requests.last()?).dest),
         }
-    }
-
-    /// Returns the node that should have passed the value on.
-    fn blamed_sender(&self) -> Option<usize> {
-        let name = self.subject.link.as_ref()?.from.as_ref()?;
-        self.activity.records.endpoint_index(name)
     }
 }

@@ -27,18 +27,27 @@ impl Scope<'_> {
             .flatten()
             .copied()
             .filter(|&item| self.has_failed(item));
-        let mut strands = vec![self.on_blamed_link(), failed_work.collect()];
+        let mut strands = vec![
+            self.awaited_input(),
+            self.on_blamed_link(),
+            failed_work.collect(),
+        ];
         strands.extend(work);
         strands.extend([self.log_lines(), self.requests_behind_cited_calls()]);
         match self.topic {
             Topic::Value => strands.extend([self.with_value(), self.with_keys()]),
             Topic::Keys => strands.push(self.with_keys()),
-            Topic::State => strands.extend([self.repetitions_of_cited_calls(), self.about_state()]),
+            Topic::State => strands.push(self.about_state()),
             Topic::Request(row) => strands.extend([
                 self.calls_pending_at(row),
                 self.replies_owed_during(row),
                 self.leading_up_to(row),
             ]),
+        }
+        self.remove_other_keys(&mut strands);
+        // A strand that was cut short would give wrong counts.
+        if activity.records.budget.is_spent() {
+            return Vec::new();
         }
         for strand in &mut strands {
             strand.retain(|item| !self.anchors.contains(item));
@@ -51,19 +60,16 @@ impl Scope<'_> {
     /// Returns whether an item is a message that was dropped or refused, or whose reply was
     /// dropped.
     fn has_failed(&self, item: Item) -> bool {
-        let Item::Message(row) = item else {
-            return false;
-        };
-        let is_dropped = |row: Row| {
-            let message = self.activity.message(row);
-            message.received_us.is_none() && message.fate.is_some()
-        };
-        self.activity.records.is_refused(self.activity.message(row))
-            || self.with_reply(row).any(is_dropped)
+        let activity = self.activity;
+        item.row().is_some_and(|row| {
+            activity.records.is_refused(activity.message(row))
+                || activity
+                    .with_reply(row)
+                    .any(|row| activity.message(row).is_dropped())
+        })
     }
 
-    /// Returns the faults that hit the nodes during the period, apart from those that are shown
-    /// anyway.
+    /// Returns the faults that hit the nodes during the period.
     pub fn further_faults(&self) -> Vec<Item> {
         let records = self.activity.records;
         let nodes = self.node_names();
@@ -72,17 +78,9 @@ impl Scope<'_> {
         records
             .faults
             .iter()
-            .enumerate()
-            .filter(|(_, fault)| fault.overlaps(from, to) && !self.cites_fault(fault.index))
-            .filter(|(_, fault)| nodes.iter().any(|node| hits(fault, node)))
-            .map(|(index, _)| Item::Fault(index))
-            .filter(|item| !self.anchors.contains(item))
+            .filter(|fault| fault.overlaps(from, to) && nodes.iter().any(|node| hits(fault, node)))
+            .filter_map(|fault| self.activity.fault_item(fault))
             .collect()
-    }
-
-    /// Returns a request and its reply.
-    fn with_reply(&self, row: Row) -> impl Iterator<Item = Row> {
-        [row].into_iter().chain(self.activity.message(row).answer)
     }
 
     /// Returns the nodes' log lines that name the value, or the receiver of a cited call that
@@ -125,10 +123,8 @@ impl Scope<'_> {
     fn cited_calls(&self) -> Vec<Row> {
         self.anchors
             .iter()
-            .filter_map(|&item| match item {
-                Item::Message(row) if !self.activity.is_from_client(row) => Some(row),
-                _ => None,
-            })
+            .filter_map(|item| item.row())
+            .filter(|&row| !self.activity.is_from_client(row))
             .collect()
     }
 }

@@ -1,11 +1,15 @@
 //! The strands about the clients' requests: the work for them, and what their nodes were waiting
 //! for.
 
+use std::collections::BTreeSet;
+
 use super::Strand;
 use crate::explanation::Record;
+use crate::explanation::cause::awaited_input;
 use crate::explanation::exchange::activity::{Item, Moment, Step};
 use crate::explanation::exchange::scope::Scope;
 use crate::explanation::records::Row;
+use crate::trace::MessageRow;
 
 impl Scope<'_> {
     /// Returns the cited requests, without the reads that the story only has for contrast with the
@@ -34,47 +38,35 @@ impl Scope<'_> {
             .filter(move |&row| !is_for_contrast(row))
     }
 
-    /// Returns the work for a request, without that on other keys. Of a message to all peers, the
-    /// copies for the subject's nodes stand for the others.
+    /// Returns the work for a request. If messages of one type went to the subject's nodes, those to
+    /// other nodes are left out.
     pub(super) fn work_for(&self, request: Row) -> Strand {
         let activity = self.activity;
-        let is_for_subject = |row: Row| self.nodes.contains(&activity.message(row).dest);
-        let keys = self.subject.keys();
-        let request_keys = activity.keys_near(request);
-        let mut work = activity.work_for(request);
-        // A name such as `n0-17` may have any number, so a message counts as being about another
-        // key only if the protocol names keys.
-        let names_keys = work
+        let work = activity.work_for(request);
+        let message = |item: &Item| item.row().map(|row| activity.message(row));
+        let is_for_bystander = |call: &MessageRow| {
+            activity.records.is_to_node(call) && !self.nodes.contains(&call.dest)
+        };
+        let shown: BTreeSet<[usize; 2]> = work
             .iter()
-            .any(|&item| matches!(item, Item::Message(row) if activity.has_any_key(row, &keys)));
-        let is_about_other_key = |row: Row| {
-            let has_key_field = !activity.is_to_service(row)
-                && activity
-                    .records
-                    .table
-                    .data(activity.message(row))
-                    .contains_key("key");
-            (has_key_field || activity.has_any_key(row, &request_keys))
-                && !self
-                    .with_reply(row)
-                    .any(|row| activity.has_any_key(row, &keys))
-        };
-        let has_copy_for_subject = |row: Row| {
-            activity
-                .copies_for_others(row)
-                .into_iter()
-                .any(is_for_subject)
-        };
-        work.retain(|&item| {
-            let Item::Message(row) = item else {
-                return true;
-            };
-            if names_keys && is_about_other_key(row) {
-                return false;
-            }
-            is_for_subject(row) || !has_copy_for_subject(row)
-        });
-        work
+            .filter_map(message)
+            .filter(|call| !is_for_bystander(call))
+            .map(|call| [call.src, call.kind])
+            .collect();
+        let is_copy =
+            |call: &MessageRow| is_for_bystander(call) && shown.contains(&[call.src, call.kind]);
+        work.into_iter()
+            .filter(|item| !message(item).is_some_and(is_copy))
+            .collect()
+    }
+
+    /// Returns the message for which the node may have waited before it answered the last request.
+    pub(super) fn awaited_input(&self) -> Strand {
+        let input = self
+            .requests_in_question()
+            .next_back()
+            .and_then(|request| awaited_input(self.activity.records, request));
+        Vec::from_iter(input.map(|row| self.activity.item(row)))
     }
 
     /// Returns the client's request for which a node made each cited call to a service, if no other
@@ -126,7 +118,6 @@ impl Scope<'_> {
         };
         activity
             .steps_from(activity.message(request).dest, *self.period.start())
-            .iter()
             .take_while(|(moment, _)| *moment < closing)
             .filter_map(|&(_, step)| match step {
                 Step::Received(row) if is_owed(row) => Some(Item::Message(row)),
@@ -142,7 +133,6 @@ impl Scope<'_> {
         let arrival = activity.start(Item::Message(request));
         activity
             .steps_from(activity.message(request).dest, *self.period.start())
-            .iter()
             .take_while(|(moment, _)| *moment < arrival)
             .filter_map(|&(_, step)| match step {
                 Step::Received(row) if activity.request_of(row).is_none() => {
