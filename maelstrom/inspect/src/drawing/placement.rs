@@ -1,5 +1,6 @@
 //! Computes the positions of the marks on a timeline. A mark is a shape that represents, for example, an operation or a
-//! message. A timeline has one lane per node and one column per point in time.
+//! message. A timeline has one lane per node and a column for each point in time. Each label gets a column
+//! of its own, so that labels do not overlap.
 //!
 //! Columns are in time order, but the distance between two columns grows only with the logarithm of the elapsed time.
 //! This lets gaps of 0.3 ms and 17 s fit in one picture.
@@ -36,8 +37,9 @@ struct Boundary {
     time: Duration,
     /// The index of the event that the mark illustrates, which breaks ties between equal times.
     event: usize,
-    is_end: bool,
+    /// A message precedes the span that its arrival begins.
     mark_index: usize,
+    is_end: bool,
 }
 
 /// A timeline with the positions of its lanes, columns and marks.
@@ -121,8 +123,7 @@ impl<'a> Placement<'a> {
 
     /// Assigns the start and end of each mark to a column.
     fn assign_columns(&mut self) {
-        // The lanes that already have an operation in the current column.
-        let mut occupied_lanes: Vec<usize> = Vec::new();
+        let mut has_label = false;
         for Boundary {
             time,
             is_end,
@@ -130,25 +131,22 @@ impl<'a> Placement<'a> {
             ..
         } in self.boundaries()
         {
-            let PlacedMark {
-                mark, start_column, ..
-            } = self.marks[mark_index];
-            let is_operation = mark.shape == Shape::Operation;
-            let was_sent_in_this_column = is_end
-                && mark.shape == Shape::Message
-                && start_column + 1 == self.column_times.len();
-            let is_lane_occupied = is_operation && occupied_lanes.contains(&mark.lanes[0]);
+            let mark = self.marks[mark_index].mark;
+            // An arrow must not end at its own start, or beneath another label.
+            let needs_room = match mark.shape {
+                Shape::Span => false,
+                Shape::Message => true,
+                _ => !is_end,
+            };
             let is_same_time = self
                 .column_times
                 .last()
                 .is_some_and(|last| time.saturating_sub(*last) < COLUMN_RESOLUTION);
-            if !is_same_time || was_sent_in_this_column || is_lane_occupied {
+            if !is_same_time || (needs_room && has_label) || mark.shape == Shape::Operation {
                 self.column_times.push(time);
-                occupied_lanes.clear();
+                has_label = false;
             }
-            if is_operation {
-                occupied_lanes.push(mark.lanes[0]);
-            }
+            has_label |= needs_room && !is_end;
             let column = self.column_times.len() - 1;
             if is_end {
                 self.marks[mark_index].end_column = Some(column);
@@ -174,55 +172,38 @@ impl<'a> Placement<'a> {
 
     /// Places each column as early as its marks allow. Returns the position where the content ends.
     fn pack_columns(&mut self, gap_weights: &[f64]) -> f64 {
-        let name_extent = |name: &String| {
-            self.layout
-                .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)
-        };
-        // For each lane, the position at which its free space starts. Initially, only the lane's name takes up space.
-        // Each operation on the lane then moves this position forward.
-        let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
-        let mut position = free_space_starts
+        let name_width = self
+            .timeline
+            .lanes
             .iter()
-            .copied()
-            .fold(self.layout.wide_or_narrow(54.0, 30.0), f64::max);
-        position += self.layout.wide_or_narrow(64.0, 48.0);
+            .map(|name| text_width(name, 20.0))
+            .fold(0.0, f64::max);
+        let mut position = self.layout.wide_or_narrow(name_width + 56.0, 64.0);
         for column in 0..self.column_times.len() {
-            if column > 0 {
-                position += self.layout.wide_or_narrow(22.0, 18.0) * gap_weights[column - 1];
-            }
-            position = self.first_free_position(column, position, &free_space_starts);
-            for PlacedMark {
-                mark, start_column, ..
-            } in &self.marks
-            {
-                if *start_column == column && mark.shape == Shape::Operation {
-                    free_space_starts[mark.lanes[0]] = position + self.half_length(mark);
-                }
-            }
-            self.column_positions.push(position);
-        }
-        free_space_starts.into_iter().fold(position, f64::max)
-            + self.layout.wide_or_narrow(34.0, 22.0)
-    }
-
-    /// Returns the first position from `earliest` on that leaves room for the operations that start
-    /// in `column` and for the messages that end there.
-    fn first_free_position(&self, column: usize, earliest: f64, free_space_starts: &[f64]) -> f64 {
-        let mut position = earliest;
-        for placed in &self.marks {
-            let mark = placed.mark;
-            let required = match mark.shape {
-                Shape::Operation if placed.start_column == column => {
-                    free_space_starts[mark.lanes[0]] + self.half_length(mark) + 12.0
-                }
-                Shape::Message if placed.end_column == Some(column) => {
-                    self.column_positions[placed.start_column] + MIN_MESSAGE_LENGTH
-                }
-                _ => continue,
-            };
-            position = position.max(required);
+            let [before, after] = self.extent(column);
+            self.column_positions.push(position + before);
+            position += before + after + 10.0 * gap_weights.get(column).unwrap_or(&2.0);
         }
         position
+    }
+
+    /// Returns how far the marks that start in a column reach before and after it.
+    pub fn extent(&self, column: usize) -> [f64; 2] {
+        let labeled = self
+            .marks
+            .iter()
+            .find(|placed| placed.start_column == column && placed.mark.shape != Shape::Span);
+        let Some(PlacedMark { mark, .. }) = labeled else {
+            return [0.0; 2];
+        };
+        let label_length = self
+            .layout
+            .wide_or_narrow(text_width(&mark.label, 17.0), 22.0);
+        match mark.shape {
+            Shape::Operation => [self.half_length(mark); 2],
+            Shape::Message => [label_length / 2.0, MIN_MESSAGE_LENGTH.max(label_length)],
+            _ => [0.0, label_length],
+        }
     }
 
     /// Widens the gaps in proportion to their weights until the lanes fill the page.
@@ -240,7 +221,7 @@ impl<'a> Placement<'a> {
     }
 
     /// Returns half the length of an operation along the time axis.
-    pub fn half_length(&self, mark: &Mark) -> f64 {
+    fn half_length(&self, mark: &Mark) -> f64 {
         let lines = self.label_lines(&mark.label);
         // `mark.beside` holds the operation's annotations: its client, and possibly the node's state. The narrow layout
         // draws them above or below the operation. Time runs downward in that layout, so the annotations add to the

@@ -107,34 +107,31 @@ impl Placement<'_> {
         let on_lane = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
             Shape::Operation => self.draw_operation(pen, mark, self.point(start, from_lane, 0.0)),
-            Shape::Message if placed_mark.end_column.is_some() => {
-                let ends = [on_lane(from_lane, start), on_lane(to_lane, end)];
-                self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
-                pen.badge(
-                    self.lanes.between(ends[0], ends[1], 0.5).into(),
-                    &mark.label,
-                );
-            }
-            // This message has no end column, which means that it never arrived.
             Shape::Message => {
-                let ends = [
-                    on_lane(from_lane, start),
-                    on_lane(to_lane, start + MIN_MESSAGE_LENGTH),
-                ];
-                let lost_at = self.lanes.lost_message(pen.svg, "arrow", ends, 0.62);
+                // The label lies beside the sender's lane, and a cross beside the receiver's.
+                let gap = 1.0 / from_lane.abs_diff(to_lane).max(1) as f64;
+                let mut ends = [on_lane(from_lane, start), on_lane(to_lane, end)];
+                if placed_mark.end_column.is_some() {
+                    self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
+                } else {
+                    ends[1].along = start + MIN_MESSAGE_LENGTH;
+                    let lost_at = self
+                        .lanes
+                        .lost_message(pen.svg, "arrow", ends, 1.0 - 0.28 * gap);
+                    if mark.tone == Tone::Wrong {
+                        cross(pen.svg, lost_at);
+                    }
+                }
                 pen.badge(
-                    self.lanes.between(ends[0], ends[1], 0.28).into(),
+                    self.lanes.between(ends[0], ends[1], 0.35 * gap).into(),
                     &mark.label,
                 );
-                if mark.tone == Tone::Wrong {
-                    cross(pen.svg, lost_at);
-                }
             }
             Shape::Span => {
                 let width = self.layout.wide_or_narrow(26.0, 16.0);
                 self.lanes
                     .bar(pen.svg, "span", from_lane, start..end, width);
-                self.draw_span_label(pen, mark, start, end);
+                self.draw_span_label(pen, placed_mark);
             }
             Shape::Note => self.draw_note(pen, mark, start),
             Shape::Band | Shape::Cut => self.draw_band(pen, mark, [start, end]),
@@ -152,15 +149,13 @@ impl Placement<'_> {
             );
             return;
         }
-        let fits_after_start = text_width(&mark.label, 17.0) < self.end - start - 20.0;
-        let (class, label_offset) = if fits_after_start {
-            ("note-text start halo", 8.0)
-        } else {
-            ("note-text end halo", -8.0)
-        };
         let point = |along: f64, across: f64| self.point(along, mark.lanes[0], across);
-        pen.line("note", point(start, 14.0), point(start, 40.0));
-        pen.text(class, point(start + label_offset, 40.0), &mark.label);
+        pen.line("note", point(start, 14.0), point(start, 36.0));
+        pen.text(
+            "note-text start halo",
+            point(start + 8.0, 30.0),
+            &mark.label,
+        );
     }
 
     /// Draws an operation as a pill-shaped label. Its annotations (`mark.beside`) go above the pill, or below the pill
@@ -183,50 +178,36 @@ impl Placement<'_> {
         }
     }
 
-    /// Labels the bar that shows a node's state. The label is drawn only in the wide layout, and only if it fits
-    /// between the operations on the node's lane.
-    fn draw_span_label(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64, end: f64) {
-        let lane = mark.lanes[0];
-        let operation_extents: Vec<[f64; 2]> = self
-            .marks
-            .iter()
-            .filter(|other| other.mark.lanes[0] == lane && other.mark.shape == Shape::Operation)
-            .map(|operation| {
-                let center = self.column_positions[operation.start_column];
-                let half_length = self.half_length(operation.mark);
-                [center - half_length, center + half_length]
-            })
-            .collect();
-        let extents_at_start = operation_extents
-            .iter()
-            .filter(|[from, to]| *from <= start && start <= *to);
-        let label_start = extents_at_start
-            .map(|[_, to]| *to)
-            .fold(start + 26.0, f64::max)
-            + 12.0;
-        let later_operation_starts = operation_extents
-            .iter()
-            .map(|[from, _]| *from)
-            .filter(|from| *from > label_start);
-        let label_fits = label_start + text_width(&mark.label, 15.0)
-            < later_operation_starts.fold(end, f64::min);
-        if self.layout == Layout::Wide && label_fits {
-            pen.text(
-                "span-text start",
-                self.point(label_start, lane, 0.0),
-                &mark.label,
-            );
+    /// Labels the bar that shows a node's state, in the wide layout, at the first free place on its lane.
+    fn draw_span_label(&self, pen: &mut Pen<'_>, span: &PlacedMark<'_>) {
+        let Mark { lanes, label, .. } = span.mark;
+        let length = text_width(label, 15.0) + 12.0;
+        let mut start = self.column_positions[span.start_column];
+        let mut others = Vec::from_iter(&self.marks);
+        others.retain(|other| matches!(other.mark.shape, Shape::Operation | Shape::Message));
+        others.sort_by_key(|other| other.start_column);
+        for other in others {
+            let [from, to] = other.mark.lanes;
+            let at = self.column_positions[other.start_column];
+            let [before, after] = self.extent(other.start_column);
+            if (from.min(to)..=from.max(to)).contains(&lanes[0]) && at - before < start + length {
+                start = start.max(at + after);
+            }
+        }
+        if self.layout == Layout::Wide && start + length < self.position_or_end(span.end_column) {
+            let point = self.point(start + 12.0, lanes[0], 0.0);
+            pen.text("span-text start", point, label);
         }
     }
 
     /// Shades the period during which a fault is active. For a partition, also draws a line between the separated
     /// lanes.
     fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
-        // For a partition, these lanes are the two ends of a blocked link. For any other fault, they are the same lane.
-        let [sender_lane, receiver_lane] = mark.lanes;
+        // For a partition, these lanes are the neighbors on its two sides. Otherwise they are the same lane.
+        let [near_lane, far_lane] = mark.lanes;
         let margin = self.lanes.pitch * 0.45;
-        let [first_lane, last_lane] = if sender_lane == receiver_lane && mark.shape == Shape::Cut {
-            [sender_lane, sender_lane]
+        let [first_lane, last_lane] = if near_lane == far_lane && mark.shape == Shape::Cut {
+            [near_lane, near_lane]
         } else {
             [0, self.timeline.lanes.len() - 1]
         };
@@ -234,20 +215,13 @@ impl Placement<'_> {
         let across = self.lanes.across(first_lane) - margin..self.lanes.across(last_lane) + margin;
         self.lanes
             .band(pen.svg, "band", start..end.max(start + 3.0), across);
-        if sender_lane != receiver_lane {
-            // Draw the partition line next to `receiver_lane`, on the side that faces `sender_lane`.
-            let lane_before_line = if sender_lane < receiver_lane {
-                receiver_lane - 1
-            } else {
-                receiver_lane
-            };
-            self.lanes
-                .partition_line(pen.svg, lane_before_line, start..end);
+        if near_lane != far_lane {
+            self.lanes.partition_line(pen.svg, near_lane, start..end);
         }
-        let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
-        let label_point = self
-            .layout
-            .wide_or_narrow(wide_label_point, (4.0, corner.y + 14.0));
+        let label_point = (
+            corner.x + 6.0,
+            corner.y + self.layout.wide_or_narrow(-10.0, 14.0),
+        );
         pen.text("band-text start halo", label_point, &mark.label);
     }
 
