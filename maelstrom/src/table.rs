@@ -4,10 +4,9 @@
 
 use std::ops::Range;
 
+pub use eddy_harness::screen::{LINE_WIDTH, line_width};
+use eddy_harness::screen::{Stream, wrap};
 use maud::{Markup, Render, html};
-
-/// The maximum width of a table line or a note, in characters.
-pub const LINE_WIDTH: usize = 100;
 
 const NOTE_INDENT: &str = "    ";
 
@@ -96,7 +95,17 @@ impl Table {
 
     /// Returns the table as text, with a trailing newline.
     pub fn to_text(&self) -> String {
-        let lines = split_lines(self.header_and_rows());
+        let mut header = self.header.clone();
+        // The names of the columns are usually wider than their values.
+        if Stream::Stdout
+            .size()
+            .is_some_and(|size| self.width() > size.columns)
+        {
+            for name in &mut header {
+                *name = name.replacen(' ', "\n", 1);
+            }
+        }
+        let lines = split_lines([&header].into_iter().chain(&self.rows));
         align_with_options(&lines, &self.numeric_columns, &self.min_widths)
     }
 
@@ -185,15 +194,12 @@ fn align_with_options(
     text
 }
 
-/// Wraps text at [`LINE_WIDTH`] characters and prefixes each line with `indent`. Long words such as paths are not
-/// split.
+/// Wraps text at [`line_width`] and prefixes each line with `indent`. Commands and paths are not split.
 pub fn wrap_text(text: &str, indent: &str) -> String {
-    let options = textwrap::Options::new(LINE_WIDTH)
-        .initial_indent(indent)
-        .subsequent_indent(indent)
-        .break_words(false)
-        .word_splitter(textwrap::WordSplitter::NoHyphenation);
-    textwrap::fill(text, options)
+    textwrap::indent(
+        &wrap(text, line_width().saturating_sub(indent.len())),
+        indent,
+    )
 }
 
 /// Escapes Markdown syntax in a cell. A cell may contain arbitrary text, such as the output of a node under test.

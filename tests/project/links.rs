@@ -85,7 +85,7 @@ fn links_to_files_and_headings_resolve() {
 #[test]
 fn sections_that_eddy_names_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let source = fs::read_to_string(root.join("maelstrom/src/views/lessons.rs")).unwrap();
+    let source = fs::read_to_string(root.join("maelstrom/src/results/lessons.rs")).unwrap();
     let links: Vec<&str> = source
         .split("link: \"")
         .skip(1)

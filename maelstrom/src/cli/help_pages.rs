@@ -5,11 +5,12 @@
 
 use anyhow::Result;
 
-use super::console::print;
+use super::console::print_fitted;
 use super::usage_error;
 use crate::report::anomalies;
 use crate::service;
 use crate::spec::own_program_name;
+use crate::views::markdown::to_text;
 use crate::workload::Workloads;
 use eddy_harness::names::unknown as unknown_name_message;
 
@@ -38,16 +39,16 @@ pub(super) fn print_anomalies(name: Option<&str>) -> Result<u8> {
             "there is no anomaly {name}{suggestion} `eddy anomalies` lists them all"
         )));
     }
-    print(text.trim_end());
+    print_fitted(text.trim_end());
     Ok(0)
 }
 
 pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Result<u8> {
     let Some(name) = name else {
         for workload in workloads.iter() {
-            print(&format!("{:<17}{}", workload.name(), workload.summary()));
+            print_fitted(&format!("{:<15}  {}", workload.name(), workload.summary()));
         }
-        print(&format!(
+        print_fitted(&format!(
             "\n`{} workloads NAME` shows its messages and what its checker requires.\nThe official challenges, in \
              order: {}.",
             own_program_name(),
@@ -56,9 +57,9 @@ pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Resu
         return Ok(0);
     };
     let workload = workloads.find(name).map_err(usage_error)?;
-    print(workload.protocol().trim_end());
+    print_fitted(&to_text(workload.protocol()));
     if let Some(next) = next_steps(workload.name()) {
-        print(&format!("\n## Next\n\n{next}"));
+        print_fitted(&format!("\n{}", to_text(&next)));
     }
     Ok(0)
 }
@@ -80,7 +81,7 @@ fn next_steps(workload: &str) -> Option<String> {
 
 pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
     let Some(name) = name else {
-        print(SERVICES_PAGE.trim_end());
+        print_fitted(&to_text(SERVICES_PAGE));
         return Ok(0);
     };
     if !service::NAMES.contains(&name) {
@@ -90,7 +91,7 @@ pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
             &service::NAMES,
         )));
     }
-    print(service_documentation(name).trim_end());
+    print_fitted(&to_text(&service_documentation(name)));
     Ok(0)
 }
 
@@ -98,7 +99,7 @@ pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
 /// table, and every section whose title mentions the service. Within those sections, the subsections about other
 /// services are omitted.
 fn service_documentation(name: &str) -> String {
-    let mut text = format!("# {name}\n");
+    let mut text = format!("# {name}\n\n");
     let mut is_included = false;
     let mut is_parent_included = false;
     for line in SERVICES_PAGE.lines() {
@@ -108,7 +109,9 @@ fn service_documentation(name: &str) -> String {
         } else if let Some(title) = line.strip_prefix("### ") {
             is_included = is_parent_included && title.starts_with(name);
         }
-        if is_included || line.starts_with(&format!("| `{name}`")) {
+        if let Some(guarantee) = line.strip_prefix(&format!("| `{name}` | ")) {
+            text += &format!("This service is {}.\n\n", guarantee.trim_end_matches(" |"));
+        } else if is_included {
             text += line;
             text.push('\n');
         }

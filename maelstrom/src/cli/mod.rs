@@ -140,6 +140,7 @@ impl Workbench {
     /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
     pub fn main(self) -> ExitCode {
         let arguments: Vec<OsString> = std::env::args_os().collect();
+        eddy_harness::screen::follow_terminal(crate::spec::own_program_name());
         // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
         let is_named_maelstrom = arguments
             .first()

@@ -1,8 +1,8 @@
 //! Renders the explanation of an anomaly as HTML. An explanation consists of a diagram, and one sentence for each event
 //! in the diagram.
 //!
-//! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. Without
-//! JavaScript, the page shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
+//! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. The
+//! sentences are folded, and the arrow keys step through them.
 
 use eddy_harness::explanation::{Event, Explanation, Record};
 use eddy_inspect::drawing::{Layout, draw};
@@ -19,20 +19,6 @@ pub(super) const MODULES: [Module; 3] = files! {
     "assets/story": "story.js" "walk.js" "export.js";
 };
 
-/// Renders the page heading. The heading states what went wrong (`explanation.claim`), followed by the cause if it is
-/// known.
-pub(super) fn render_heading(explanation: &Explanation) -> Markup {
-    html! {
-        h1.claim {
-            @match &explanation.cause {
-                Some(cause) => { b { (explanation.claim) ":" } " " (cause) "." }
-                None => { b { (explanation.claim) "." } }
-            }
-        }
-        @if let Some(replay) = explanation.replay_summary() { p { (replay) } }
-    }
-}
-
 /// Renders an explanation's diagram and its list of events.
 pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Markup {
     html! {
@@ -48,9 +34,12 @@ pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Mar
                     " " button type="button" data-save="png" { "Save PNG" }
                 }
             }
-            ol.events {
-                @for (index, event) in explanation.events.iter().enumerate() {
-                    li id={ "event-" (index + 1) } data-event=(index) { (render_event(event, links)) }
+            details {
+                summary { "The events as a list" }
+                ol.events {
+                    @for (index, event) in explanation.events.iter().enumerate() {
+                        li id={ "event-" (index + 1) } data-event=(index) { (render_event(event, links)) }
+                    }
                 }
             }
         }

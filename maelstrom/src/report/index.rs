@@ -1,17 +1,15 @@
-//! Renders a run's index page. The page shows whether the run's test is met, the verdict, the reason for the verdict,
-//! and the metrics. It also links to the run's other files.
-//!
-//! If Eddy has diagnosed an anomaly, an explanation of that anomaly (`Results::diagnosis`) follows the test's outcome.
-//! This module calls it the *main explanation*.
+//! Renders a run's index page. After the result, a failure has its headline, its picture, the exchange, the lesson and the
+//! replay command. The checkers' details are folded, and the metrics come last.
 
 mod adversary;
 mod answer;
 mod unsuccessful;
-mod warnings;
 
 use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, value_at};
+use eddy_harness::store::{
+    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, stable_latency, value_at,
+};
 use eddy_harness::text::rounded;
 use eddy_harness::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
@@ -22,19 +20,27 @@ use super::{PageInputs, RunDirectory, RunSummary, anomalies, charts, explanation
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;
+use crate::results::{RunResult, summarize_by_kind};
 
 /// The styles that this page adds to the shared style sheet.
 const STYLE: &str = "pre.stacks { white-space: pre; overflow-x: auto; }
+.exchange span { display: block; padding-left: 12ch; text-indent: -12ch; }
+@media (max-width: 40rem) { .exchange span { white-space: normal; padding-left: 2ch; text-indent: -2ch; } }
 #tip { position: fixed; z-index: 3; margin: 0; padding: .2rem .6rem; font-size: 12px;
   pointer-events: none; background: var(--panel); border: 1px solid var(--line); border-radius: 4px; }
-.bugs { padding: .1rem 1rem; border-left: 4px solid var(--wrong); background: var(--wrong-wash); }
-.bugs h2 { margin: .6rem 0 0; } .warnings { padding-left: 1.2rem; overflow-wrap: anywhere; }
-.about { margin: .8rem 0 0; }
-.meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
-.meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
+.warnings { padding-left: 1.2rem; overflow-wrap: anywhere; }
+.headline { font-size: clamp(1.1rem, 3vw, 1.5rem); font-weight: 600; overflow-wrap: anywhere; }
+summary { cursor: pointer; } body > details { margin: .8rem 0; } p code { overflow-wrap: anywhere; }";
 
 /// The maximum number of diagrams in addition to the diagram of the main explanation.
 const MAX_EXTRA_DIAGRAMS: usize = 5;
+
+const QUANTILES: [(&str, f64); 4] = [
+    ("median", 0.5),
+    ("95th", 0.95),
+    ("99th", 0.99),
+    ("max", 1.0),
+];
 
 /// The files that may be in a run's directory, with their descriptions.
 const FILES: [(&str, &str); 18] = [
@@ -74,51 +80,33 @@ pub(super) fn render_page(
     files: &[String],
 ) -> String {
     let summary = inputs.summary;
-    let has_stall = results.and_then(Results::stall_diagnosis).is_some();
     let verdict_label = verdict_label(summary, results);
-    let main_explanation = results.and_then(Results::diagnosis);
+    let story = results.and_then(Results::diagnosis);
     let answer = Answer::new(directory, summary, results);
     let content = html! {
         (answer.render())
-        @if let Some(cause) = results.and_then(first_cause) { pre.why { (cause) } }
-        @match main_explanation {
-            Some(main_explanation) => {
-                p.about {
-                    (page::badge(verdict_label)) " "
-                    span.quiet { (summary.description) }
-                }
-                (explanation::render_heading(main_explanation))
-                (render_stacks(directory))
-                (explanation::render_figure(main_explanation, &inputs.links))
-                (render_definition(summary.workload.name(), &main_explanation.anomaly))
-            }
-            None if answer.title().is_some() => {
-                p.about { (page::badge(verdict_label)) " " span.quiet { (summary.description) } }
-            }
-            None => {
-                h1 { (summary.workload.name()) " " (page::badge(verdict_label)) }
-                p.quiet { (summary.description) }
-            }
+        p { (page::badge(verdict_label)) " " span.quiet { (summary.description) } }
+        (render_headline(&answer.run, summary, results))
+        @if let Some(story) = story {
+            (explanation::render_figure(story, &inputs.links))
+            @if let Some(replay) = story.replay_summary() { p { (replay) } }
         }
-        (warnings::render_bug_warnings(summary.warnings, has_stall))
-        @if main_explanation.is_none() { (render_stacks(directory)) }
-        @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
+        (render_stacks(directory))
         @if let Some(results) = results { (render_facts_and_exchange(results, &inputs.links)) }
-        (render_failure_reason(summary, results, &inputs.links))
-        @if let Some(results) = results {
-            (render_other_anomalies(results, summary))
-        }
-        (warnings::render_other_warnings(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
+        (answer.render_lesson())
+        @if let Some(command) = summary.command { h2 { "Replay" } pre { (command) } }
+        (render_warnings(&answer.run, results))
+        @if let Some(results) = results { (render_checker_details(summary, results, &inputs.links)) }
         (adversary::render_moves(summary.history))
         (render_phases(inputs))
         (unsuccessful::render_table(summary.history))
+        (render_file_list(files))
+        h2 { "Metrics" }
         @if let Some(results) = results { (render_metrics(results, summary.history)) }
-        h2 { "Plots" }
         p.quiet { "Point at a plot for values. Click on an operation to open it in the timeline." }
         (render_plots(inputs, standard_plots, results))
-        (render_file_list(files))
         pre #tip hidden {}
-        @if main_explanation.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
+        @if story.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
     let subject = answer.title().unwrap_or(summary.workload.name().to_owned());
@@ -142,42 +130,70 @@ fn verdict_label(summary: &RunSummary<'_>, results: Option<&Results>) -> &'stati
     }
 }
 
-/// Returns what precedes every other explanation: a crash, or else a breach of the protocol.
-fn first_cause(results: &Results) -> Option<&str> {
-    let breach = results.breach().map(|breach| &*breach.headline);
-    results.abort_reason().or(breach)
+/// Renders the console's headline, and what else is known to have gone wrong.
+fn render_headline(run: &RunResult, summary: &RunSummary<'_>, results: Option<&Results>) -> Markup {
+    let failure = summary.failure.map(|failure| format!("{failure:#}"));
+    let abort = failure
+        .as_deref()
+        .or(results.and_then(Results::abort_reason));
+    let reason = match abort {
+        Some(text) => text.lines().next().map(str::to_owned),
+        None => run.bug_reason(),
+    };
+    let breach = run.breach.as_ref().map(|breach| breach.headline.clone());
+    let story = results
+        .and_then(Results::diagnosis)
+        .map(Explanation::headline);
+    let mut sentences = [reason, breach, story].into_iter().flatten();
+    let headline = sentences.next().unwrap_or_default();
+    let is_new = |text: &String| {
+        !headline
+            .to_lowercase()
+            .contains(text.to_lowercase().trim_end_matches('.'))
+    };
+    html! {
+        @if !headline.is_empty() { h1.headline { (headline) } }
+        @for sentence in sentences.filter(is_new) { p { (sentence) } }
+        @if let Some((_, output)) = abort.and_then(|text| text.split_once('\n')) { pre.why { (output) } }
+    }
 }
 
-/// Renders the reason why the run aborted (`summary.failure`), or else the problems that the checkers reported.
-fn render_failure_reason(
+/// Renders the checker's remarks, and the warnings that the headline does not cover.
+fn render_warnings(run: &RunResult, results: Option<&Results>) -> Markup {
+    let mut warnings = run.warnings.clone();
+    warnings.retain(|warning| !(run.has_bug() && run.reason_covers(warning)));
+    let mut lines = summarize_by_kind(&warnings, "");
+    lines.extend(results.into_iter().flat_map(Results::remarks));
+    html! {
+        @if !lines.is_empty() {
+            h2 { "Warnings" }
+            ul.warnings { @for line in lines { li { (line) } } }
+        }
+    }
+}
+
+/// Renders the checkers' reports, the meaning of their terms, and the other anomalies.
+fn render_checker_details(
     summary: &RunSummary<'_>,
-    results: Option<&Results>,
+    results: &Results,
     links: &Links<'_>,
 ) -> Markup {
-    let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    let reason = failure.or_else(|| results.and_then(Results::reasons));
-    let explained_anomaly = results
-        .and_then(Results::diagnosis)
-        .map(|main_explanation| &*main_explanation.anomaly);
-    // A *term* is an entry in the glossary of anomalies, `anomalies.html`. Skip the term for the main explanation's
-    // anomaly, because the top of the page already defines it.
-    let terms: Vec<_> = results
-        .map_or_else(Vec::new, Results::terms)
+    let terms = results
+        .terms()
         .into_iter()
-        .filter(|term| Some(&**term) != explained_anomaly)
-        .filter_map(|term| anomalies::find_by_name(summary.workload.name(), &term))
-        .collect();
+        .filter_map(|term| anomalies::find_by_name(summary.workload.name(), &term));
     html! {
-        @if let Some(reason) = reason {
-            h2 { "Why" }
-            pre.why { (links.linkify(&reason)) }
-            @if !terms.is_empty() {
+        @if let Some(reasons) = results.reasons() {
+            details {
+                summary { "The checker's details" }
+                pre.why { (links.linkify(&reasons)) }
                 dl.terms {
                     @for (id, term) in terms {
                         dt { a href={ "anomalies.html#" (id) } { (term.name()) } }
                         dd { (term.meaning) " " span.quiet { (term.mistake) } }
                     }
                 }
+                (render_other_anomalies(results, summary))
             }
         }
     }
@@ -199,8 +215,9 @@ fn render_facts_and_exchange(results: &Results, links: &Links<'_>) -> Markup {
     html! {
         @if !results.facts().is_empty() { pre.why { (results.facts().join("\n")) } }
         @if !results.exchange().is_empty() {
-            h2 { "The exchange" }
-            pre.why { (results.exchange().lines().join("\n")) }
+            @let lines = results.exchange().unwrapped_lines();
+            h2 { (lines[0].trim_end_matches(':')) }
+            pre.why.exchange { @for line in &lines[1..] { span { (line) "\n" } } }
             @if links.has_messages() {
                 p.quiet { "The " a href="messages.html" { "player" } " shows all messages and log lines." }
             }
@@ -212,29 +229,15 @@ fn render_facts_and_exchange(results: &Results, links: &Links<'_>) -> Markup {
 fn render_phases(inputs: &PageInputs<'_>) -> Markup {
     html! {
         @if !inputs.phases.is_empty() {
-            h2 { "After the history" }
-            table {
-                @for phase in inputs.phases {
-                    tr {
-                        td.n { (format!("{:.3} s", phase.at_us as f64 / 1e6)) }
-                        td { a href={ "messages.html#m=" (phase.next_message) } { (phase) } }
+            details {
+                summary { "After the history" }
+                table {
+                    @for phase in inputs.phases {
+                        tr {
+                            td.n { (format!("{:.3} s", phase.at_us as f64 / 1e6)) }
+                            td { a href={ "messages.html#m=" (phase.next_message) } { (phase) } }
+                        }
                     }
-                }
-            }
-        }
-    }
-}
-
-/// Renders the definition of an anomaly, and describes the mistake that usually causes the anomaly.
-fn render_definition(workload: &str, anomaly: &str) -> Markup {
-    html! {
-        @if let Some((id, term)) = anomalies::find_by_name(workload, anomaly) {
-            div.meaning {
-                div { h2 { "What must not happen" } p { (term.meaning) } }
-                div { h2 { "The usual mistake" } p { (term.mistake) } }
-                div {
-                    h2 { "Learn more" }
-                    p { a href={ "anomalies.html#" (id) } { (term.name()) " with an example" } }
                 }
             }
         }
@@ -281,6 +284,8 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
     let counts = stats.by_f.iter().map(|(f, counts)| (f.as_str(), counts));
     let edn = results.to_edn();
     let lookup = |path| value_at(&edn, path);
+    // The stable latencies cover only the values that reached every node.
+    let has_lost_values = lookup("workload lost-count").and_then(Value::as_number) > Some(0.0);
     let metric_paths = [
         ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),
@@ -294,11 +299,10 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
         ("worst realtime lag (s)", "workload worst-realtime-lag lag"),
     ];
     html! {
-        h2 { "Metrics" }
         div.scroll { table {
             tr {
                 th { "operation" } th.n { "count" } th.n { "ok" } th.n { "fail" } th.n { "info" }
-                th.n { "median" } th.n { "95th" } th.n { "99th" } th.n { "max" }
+                @for (name, _) in QUANTILES { th.n { (name) } }
             }
             @for (f, counts) in counts.chain([("all", &stats.overall)]) {
                 @let latencies = history.ok_latencies((f != "all").then_some(f));
@@ -307,7 +311,7 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
                     @for count in [counts.total(), counts.ok, counts.fail, counts.info] {
                         td.n { (count) }
                     }
-                    @for quantile in [0.5, 0.95, 0.99, 1.0] {
+                    @for (_, quantile) in QUANTILES {
                         td.n { @if let Some(ms) = latencies.quantile_ms(quantile) { (format!("{ms:.1} ms")) } }
                     }
                 }
@@ -318,38 +322,12 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
             @for (name, path) in metric_paths {
                 @if let Some(value) = lookup(path) { tr { td { (name) } td.n { (format_value(value)) } } }
             }
-            @for (quantile, latency) in stable_latencies(&edn) {
-                tr { td { "stable latency, " (quantile_name(quantile)) } td.n { (latency) " ms" } }
+            @for (name, quantile) in QUANTILES {
+                @if let Some(ms) = stable_latency(&edn, quantile).filter(|_| !has_lost_values) {
+                    tr { td { "stable latency, " (name) } td.n { (ms) " ms" } }
+                }
             }
         }
-    }
-}
-
-/// Returns each quantile with its stable latency, in ascending order. These latencies cover only
-/// the values that reached every node, so none are returned if other values were lost.
-fn stable_latencies(results: &Value) -> Vec<(f64, &Value)> {
-    let lost_count = value_at(results, "workload lost-count").and_then(Value::as_number);
-    if lost_count.is_some_and(|count| count > 0.0) {
-        return Vec::new();
-    }
-    let Some(by_quantile) = value_at(results, "workload stable-latencies").and_then(Value::as_map)
-    else {
-        return Vec::new();
-    };
-    let mut latencies: Vec<(f64, &Value)> = by_quantile
-        .iter()
-        .map(|(quantile, latency)| (quantile.as_number().unwrap_or(f64::NAN), latency))
-        .collect();
-    latencies.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-    latencies
-}
-
-fn quantile_name(quantile: f64) -> String {
-    match quantile {
-        0.0 => "min".to_owned(),
-        0.5 => "median".to_owned(),
-        1.0 => "max".to_owned(),
-        _ => format!("{}th", rounded(100.0 * quantile, 1)),
     }
 }
 
@@ -363,10 +341,12 @@ fn format_value(value: &Value) -> String {
 fn render_file_list(files: &[String]) -> Markup {
     let is_present = |name: &str| files.iter().any(|file| file == name);
     html! {
-        h2 { "Files" }
-        table {
-            @for (name, description) in FILES.into_iter().filter(|(name, _)| is_present(name)) {
-                tr { td { a href=(name) { (name) } } td { (description) } }
+        details {
+            summary { "Files" }
+            table {
+                @for (name, description) in FILES.into_iter().filter(|(name, _)| is_present(name)) {
+                    tr { td { a href=(name) { (name) } } td { (description) } }
+                }
             }
         }
     }

@@ -8,7 +8,6 @@ use eddy_harness::warning::Warning;
 use super::RunResult;
 use crate::check::{Results, Verdict};
 use crate::history::History;
-use crate::table::wrap_text;
 
 impl RunResult {
     /// Like [`from_results`](RunResult::from_results), with the exchange and the stacks that explain the run.
@@ -34,7 +33,7 @@ impl RunResult {
         // A warning that proves a bug may say the same as a checker's remark, and matters more.
         if proofs(&warnings).next().is_none() {
             let remarks = results.remarks().into_iter();
-            evidence.extend(remarks.map(|remark| wrap_text(&format!("warning: {remark}"), "")));
+            evidence.extend(remarks.map(|remark| format!("warning: {remark}")));
         }
         RunResult {
             stall_headline: stall.map(Explanation::headline),

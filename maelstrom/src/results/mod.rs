@@ -13,6 +13,7 @@ mod bytes;
 mod curve;
 mod evidence;
 mod handler_problems;
+mod lessons;
 mod load;
 mod load_meter;
 mod recovery;
@@ -21,6 +22,7 @@ mod refusals;
 mod run;
 mod suite;
 mod targets;
+mod warnings;
 
 pub use assessment::Assessment;
 pub use bench::Bench;
@@ -29,6 +31,7 @@ pub use curve::ScaledReference;
 pub use eddy_harness::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
+pub use lessons::section_for;
 pub use load::MachineLoad;
 pub use load_meter::LoadMeter;
 pub use reference::{Reference, ReferenceRun};
@@ -41,3 +44,4 @@ pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
     lost_value_count,
 };
+pub use warnings::summarize_by_kind;

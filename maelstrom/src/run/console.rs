@@ -13,6 +13,7 @@ use anyhow::Result;
 use eddy_harness::limits::RUN_LOG_BYTES;
 use eddy_harness::observer::{Event, Observer};
 use eddy_harness::progress;
+use eddy_harness::screen::Stream;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{LineStream, is_copied_link, warnings_for_failed_writes};
 use eddy_harness::terminal::escaped;
@@ -41,6 +42,11 @@ pub fn stale_link_warning(path: &Path) -> Option<String> {
         let path = path.display();
         format!("{path} is a directory, not a link, so it may not be the newest run; `eddy list` shows the runs")
     })
+}
+
+/// Prints sentences and commands, wrapped if standard output is a terminal.
+pub fn print_fitted(text: &str) {
+    print(&Stream::Stdout.fit(text));
 }
 
 /// Formats the end of the log as Maelstrom does: the results map, and then the verdict on the last line.

@@ -4,10 +4,12 @@ use std::path::Path;
 
 use crate::results::RunResult;
 use crate::spec::{own_program_name, shell_quote};
+use crate::table::wrap_text;
 
 /// Returns a run's stacks and evidence, followed by the command for the rest of the exchange.
 pub fn detail_lines(run: &RunResult) -> Vec<String> {
-    let mut lines = [&run.stacks[..], &run.evidence].concat();
+    let mut lines = run.stacks.clone();
+    lines.extend(run.evidence.iter().map(|line| wrap_text(line, "")));
     lines.extend(rest_of_exchange(
         run.directory.as_deref(),
         run.exchange_filter.as_deref(),

@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 use eddy_harness::store::{RunDirectory, RunRecord, RunSummary, warnings_for_failed_writes};
 
 use super::console::Console;
+use super::last_screen::{LastScreen, Line, joined};
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
 use super::timeouts::stacks_at_timeout;
@@ -54,21 +55,34 @@ pub struct Crashed {
     pub directory: PathBuf,
 }
 
+impl Crashed {
+    /// Returns the cause after an `introduction`, the node's last output and stacks, and the commands.
+    pub(super) fn last_screen(&self, introduction: &str) -> LastScreen {
+        let cause = format!("{introduction}the run aborted. {:#}", self.cause);
+        let mut lines = cause.lines().map(str::to_owned);
+        let replay = self
+            .replay
+            .iter()
+            .map(|command| format!("replay: {command}"));
+        let run_path = self.directory.display();
+        let analysis = format!(
+            "The operations until then are in {run_path}; check them with: {} analyze {run_path}",
+            own_program_name()
+        );
+        LastScreen {
+            result: Vec::from_iter(lines.next().map(Line::plain)),
+            details: lines
+                .chain(self.stacks.lines())
+                .chain(self.stacks.note())
+                .collect(),
+            footer: replay.chain([analysis]).map(Line::plain).collect(),
+        }
+    }
+}
+
 impl fmt::Display for Crashed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the run aborted. {:#}", self.cause)?;
-        for line in self.stacks.lines().into_iter().chain(self.stacks.note()) {
-            write!(f, "\n{line}")?;
-        }
-        if let Some(command) = &self.replay {
-            write!(f, "\nreplay: {command}")?;
-        }
-        let run_path = self.directory.display();
-        write!(
-            f,
-            "\nThe operations until then are in {run_path}; check them with: {} analyze {run_path}",
-            own_program_name()
-        )
+        f.write_str(&joined(&self.last_screen("").lines(None)))
     }
 }
 

@@ -12,17 +12,15 @@ use eddy_harness::trace::MessageTable;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};
-use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report;
-use crate::results::RunResult;
+use crate::results::{RunResult, summarize_by_kind};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
 use crate::stored::read_messages;
-use crate::table::wrap_text;
 
 /// Performs a run and writes it to the store.
 ///
@@ -199,7 +197,7 @@ fn result_from_checkers(
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let mut result = RunResult::with_evidence(results, history, warnings, stacks);
     if let Some(headline) = result.aside.take() {
-        result.evidence.insert(0, wrap_text(&headline, ""));
+        result.evidence.insert(0, headline);
     }
     RunResult {
         denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),

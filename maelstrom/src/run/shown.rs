@@ -1,10 +1,12 @@
 //! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
+use eddy_harness::screen::Stream;
 use eddy_harness::stderr::eprint_line;
 
 use super::changed_program::find_failing_variation;
-use super::console::print;
+use super::console::print_fitted;
+use super::last_screen::joined;
 use super::{
     Crashed, FinishedRun, explain_simulation_only_failure, housekeeping, result_from_error,
     run_and_check, shrink,
@@ -57,7 +59,11 @@ pub fn run_and_print(
     let finished = match run_and_check(spec, seed, reporting.verbosity(), output, None, on_verdict)
     {
         Err(crash) if crash.is::<Crashed>() => {
-            eprint_line(format_args!("eddy: {crash:#}"));
+            if let Some(crash) = crash.downcast_ref::<Crashed>() {
+                eprint_line(joined(
+                    &crash.last_screen("eddy: ").lines(Stream::Stderr.size()),
+                ));
+            }
             let result = result_from_error(spec, seed, &crash);
             warn_if_simulator_is_at_fault(spec, seed, &result);
             if reporting.shrink && spec.config.is_simulated() {
@@ -69,7 +75,7 @@ pub fn run_and_print(
     };
     if let Some(count) = printed_error_count {
         for problem in &finished.write_errors[count..] {
-            print(&format!("warning: {problem}"));
+            print_fitted(&format!("warning: {problem}"));
         }
     } else if will_shrink {
         shrink_and_print(spec, seed, &finished, reporting, workbench)?;
@@ -120,7 +126,7 @@ fn shrink_and_print(
     } else {
         "shows a bug"
     };
-    print(&format!("The run {problem}. Its files are in {directory}"));
+    print_fitted(&format!("The run {problem}. Its files are in {directory}"));
     if !spec.config.is_simulated() {
         let smallest =
             shrink::shrink_real_time(spec, seed, finished, reporting.shrink_for, workbench);

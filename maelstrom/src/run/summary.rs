@@ -6,25 +6,28 @@ use super::FinishedRun;
 use super::as_maelstrom;
 use super::console::print;
 use super::details::rest_of_exchange;
-use super::warnings::summarize_by_kind;
+use super::last_screen::{LastScreen, Line, joined};
 use crate::check::{Availability, Breach, Results, Verdict};
-use crate::results::{Refusals, RunResult, evidence_lines, format_handler_problems};
+use crate::results::{
+    Refusals, RunResult, evidence_lines, format_handler_problems, summarize_by_kind,
+};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use crate::stored::Disagreement;
-use crate::table::LINE_WIDTH;
+use crate::table::{LINE_WIDTH, wrap_text};
 use eddy_harness::ending::{Conclusion, Ending, proofs};
 use eddy_harness::explanation::warning_with_operation;
+use eddy_harness::screen::Stream;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary, stable_latency, value_at};
-use eddy_harness::terminal::{Color, print_in};
+use eddy_harness::terminal::Color;
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
 /// The checkers' reports are cut off where a summary would exceed this many lines. The description, the metrics and
 /// the commands count as one each, so that paths do not change the findings. They usually wrap to about five more.
-const LINES_MAX: usize = 25;
+const LINES_MAX: usize = 26;
 
 /// Unless a headline has said what went wrong, those reports get this many lines even if the screen is full.
 const REPORT_LINES_MIN: usize = 3;
@@ -68,26 +71,6 @@ pub enum LastLine {
     Denied,
 }
 
-/// A line of the summary.
-struct Line {
-    text: String,
-    /// The color of the line on a terminal.
-    color: Option<Color>,
-}
-
-impl Line {
-    fn plain(text: String) -> Line {
-        Line { text, color: None }
-    }
-
-    fn colored(color: Color, text: String) -> Line {
-        Line {
-            text,
-            color: Some(color),
-        }
-    }
-}
-
 impl FinishedRun {
     /// Prints the results of the run.
     pub fn print(&self, output: Output) {
@@ -123,20 +106,16 @@ impl ConsoleSummary<'_> {
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
             Output::Verbose if as_maelstrom::is_enabled() => {
                 // Drop the last line, which states the verdict, because `print_conclusion` prints that line too.
-                let mut lines: Vec<String> =
-                    self.lines().into_iter().map(|line| line.text).collect();
+                let mut lines = self.lines();
                 lines.pop();
-                eprint_line(lines.join("\n"));
+                eprint_line(joined(&lines));
                 return as_maelstrom::print_conclusion(self.results);
             }
             Output::Verbose => print(&format!("{:#}\n", self.results)),
             Output::Summary => {}
         }
         for line in self.lines() {
-            match line.color {
-                Some(color) => print_in(color, &line.text),
-                None => print(&line.text),
-            }
+            line.print();
         }
     }
 
@@ -147,14 +126,31 @@ impl ConsoleSummary<'_> {
             Line::plain(self.metrics_line()),
         ];
         let targets = self.results.targets().iter().cloned().map(Line::plain);
-        let mut tail = self.closing_lines(verdict);
+        let mut footer = self.closing_lines(verdict);
         // Timeouts come before the targets, because they distort the metrics.
         if self.results.timeout_diagnosis().is_some() {
-            tail.splice(..0, targets);
+            footer.splice(..0, targets);
         } else {
             lines.extend(targets);
         }
-        lines.push(self.verdict_heading(verdict));
+        let result = self.result_lines(verdict);
+        let warnings = self.warning_lines();
+        let used = lines.len() + total_height(&[joined(&result)]) + warnings.len() + footer.len();
+        let details = [self.cause_lines(LINES_MAX.saturating_sub(used)), warnings].concat();
+        lines.extend(
+            LastScreen {
+                result,
+                details,
+                footer,
+            }
+            .lines(Stream::Stdout.size()),
+        );
+        lines
+    }
+
+    /// Returns the verdict and the reasons for it: a crash, a protocol error and Eddy's own diagnosis.
+    fn result_lines(&self, verdict: Verdict) -> Vec<Line> {
+        let mut lines = vec![self.verdict_heading(verdict)];
         if let Some(disagreement) = self.disagreement {
             lines.push(Line::colored(Color::Yellow, disagreement.to_string()));
         }
@@ -165,14 +161,17 @@ impl ConsoleSummary<'_> {
                 lines.push(Line::colored(Color::Yellow, doubt));
             }
         }
-        let used: usize = lines
-            .iter()
-            .chain(&tail)
-            .map(|line| line.text.lines().count())
-            .sum();
-        let lines_left = LINES_MAX.saturating_sub(used);
-        lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
-        lines.extend(tail);
+        let abort = self
+            .results
+            .abort_reason()
+            .and_then(|reason| reason.lines().next());
+        let breach = self.results.breach().map(|breach| breach.headline.as_str());
+        for reason in [abort, breach, self.headline().as_deref()]
+            .into_iter()
+            .flatten()
+        {
+            lines.push(Line::plain(truncate_line(reason)));
+        }
         lines
     }
 
@@ -200,12 +199,12 @@ impl ConsoleSummary<'_> {
         warnings
     }
 
-    /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
+    /// Returns the lines at the end of the summary: the suggested next steps, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
-        let mut texts = self.warning_lines();
+        let mut texts = Vec::new();
         if verdict != Verdict::Valid {
-            texts.push(self.next_step_line());
+            texts.extend(self.next_steps());
         }
         if let Some(command) = self.run.command {
             texts.push(format!("repeat: {command}"));
@@ -254,25 +253,28 @@ impl ConsoleSummary<'_> {
         lines
     }
 
-    /// Returns the line that suggests where to look after a failure.
-    fn next_step_line(&self) -> String {
+    /// Returns the lines that suggest where to look after a failure.
+    fn next_steps(&self) -> Vec<String> {
         let program = own_program_name();
-        let mut line = format!(
-            "next:   {program} workloads {} (what the checker requires)",
-            self.run.workload.name()
-        );
+        let workload = self.run.workload.name();
+        let mut lines = vec![format!(
+            "next:   {program} workloads {workload}  # the messages, and what the checker requires"
+        )];
         let Some(directory) = self.directory else {
-            return line;
+            return lines;
         };
-        line += &format!("; node logs: {}", directory.join("node-logs").display());
         let has_messages = [MESSAGES_FILE, NET_JOURNAL]
             .iter()
             .any(|name| directory.join(name).exists());
         // An exchange ends with its own command.
         if has_messages && self.results.exchange().filter().is_none() {
-            line += &format!("; {program} messages {}", directory.display());
+            lines.push(format!(
+                "next:   {program} messages {}",
+                directory.display()
+            ));
         }
-        line
+        lines.push(format!("logs:   {}", directory.join("node-logs").display()));
+        lines
     }
 
     /// Returns a warning that proves a bug (such as two leaders in one term), unless the verdict is
@@ -301,16 +303,17 @@ impl ConsoleSummary<'_> {
         Some(format!("A warning proves a bug: {}.", warning.first))
     }
 
-    /// Explains why the run is not valid, beginning with a crash, a protocol error and Eddy's own diagnosis. The
-    /// checkers' reports get what remains of `lines_left`.
+    /// Returns the evidence for the verdict. The checkers' reports get what remains of `lines_left`.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let abort_lines = self.results.abort_reason().unwrap_or_default().lines();
-        let mut lines = Vec::from_iter(abort_lines.map(str::to_owned));
-        lines.extend(self.results.breach().map(|breach| breach.headline.clone()));
-        lines.extend(self.headline());
+        let mut lines = Vec::from_iter(abort_lines.skip(1).map(str::to_owned));
         lines.extend(self.results.stack_lines(self.stacks));
         lines.extend(self.stacks.note());
-        lines.extend(evidence_lines(self.results, self.stacks));
+        lines.extend(
+            evidence_lines(self.results, self.stacks)
+                .iter()
+                .map(|line| wrap_text(line, "")),
+        );
         let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
         let filter = self.results.exchange().filter();
         lines.extend(rest_of_exchange(self.directory, filter.as_deref()));
@@ -597,7 +600,7 @@ mod tests {
                 .any(|line| line == "… and 5 more warnings, in results.json")
         );
         let next = format!(
-            "next:   {} workloads g-set (what the checker requires); node logs: store/node-logs",
+            "next:   {} workloads g-set  # the messages, and what the checker requires",
             own_program_name()
         );
         assert!(lines.contains(&next), "{lines:?}");

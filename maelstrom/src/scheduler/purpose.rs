@@ -163,6 +163,7 @@ fn copy_report(stored_run: RunResult, result: &mut RunResult) {
         result.explanation = stored_run.explanation;
         result.main_reason = stored_run.main_reason;
     }
+    result.breach = stored_run.breach;
     result.stall_headline = stored_run.stall_headline;
     result.cause_name = stored_run.cause_name;
     result.has_lock_wait = stored_run.has_lock_wait;

@@ -94,7 +94,7 @@ impl RunResult {
         } = analysis;
         let Some(verdict) = self.verdict() else {
             return RunResult {
-                evidence: results.exchange().lines(),
+                evidence: results.exchange().unwrapped_lines(),
                 exchange_filter: results.exchange().filter(),
                 ..self
             };

@@ -4,11 +4,10 @@
 use std::iter::repeat;
 
 use eddy_harness::ending::Ending;
-use eddy_harness::terminal::{print, print_in};
+use eddy_harness::terminal::print;
 use eddy_harness::text::counted;
 
 use super::challenge_metrics::format_metrics;
-use super::lessons::section_for;
 use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
@@ -16,8 +15,8 @@ use super::warnings::warning_lines;
 use super::{command_for_program, command_on, describe_conditions, headline_status, tune_command};
 use crate::programs::command_for_next;
 use crate::report::BuildComparison;
-use crate::results::{Assessment, Bench, RunResult, SuiteResult};
-use crate::run::detail_lines;
+use crate::results::{Assessment, Bench, RunResult, SuiteResult, section_for};
+use crate::run::{LastScreen, Line, detail_lines};
 use crate::scheduler::{Challenge, Job, Purpose};
 use crate::simulation::WarningKind;
 use crate::spec::{Reporting, TestConfig, TestSpec, own_program_name, shell_quote};
@@ -61,21 +60,21 @@ impl ChallengeReport<'_> {
         if self.reporting.json {
             return print(&format!("{:#}", card.to_json()));
         }
-        for (index, line) in card.lines.iter().enumerate() {
-            self.print_headline(index, line);
+        if card.lines.len() > 1 || detail_index.is_none() {
+            for (index, line) in card.lines.iter().enumerate() {
+                self.result_line(index, line).print();
+            }
         }
         if let Some(index) = detail_index {
-            // After several headlines, repeat this part's headline to say which part the details belong to.
             if card.lines.len() > 1 {
                 print("");
-                self.print_headline(index, &card.lines[index]);
             }
-            print(&self.format_details(index, &card.lines[index]));
+            self.last_screen(index, &card.lines[index]).print();
         }
     }
 
-    /// Prints one line that says whether the part at `index` is solved.
-    fn print_headline(&self, index: usize, line: &ScorecardLine) {
+    /// Returns the line that says whether the part at `index` is solved.
+    fn result_line(&self, index: usize, line: &ScorecardLine) -> Line {
         let result = &self.results[index];
         let (color, status) = headline_status(result, "SOLVED");
         let limit = if result.lacks_recovery_check() {
@@ -83,29 +82,39 @@ impl ChallengeReport<'_> {
         } else {
             ""
         };
+        let origin = if self.config.shrunk.is_some() {
+            "shrunk from "
+        } else {
+            ""
+        };
         let headline = format!(
-            "{}: {status} ({}; {} {}{limit})",
+            "{}: {status} ({origin}{}; {} {}{limit})",
             line.title(),
             describe_conditions(&self.jobs[index].spec),
             counted(result.runs.len(), "run"),
             result.bench.phrase()
         );
-        print_in(color, &headline);
+        Line::colored(color, headline)
     }
 
-    fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
+    fn last_screen(&self, index: usize, line: &ScorecardLine) -> LastScreen {
         let result = &self.results[index];
         let spec = &self.jobs[index].spec;
         // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
         let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
-        let mut sections = vec![format_remarks(spec, result, featured_run)];
+        let mut details = remarks(spec, result, featured_run);
         // The metrics of a program with a bug mean nothing, and would push its explanation off the screen.
         let shows_metrics = self.builds.is_some() || result.is_correct();
         if shows_metrics && let Some(metrics) = format_metrics(line, result, self.builds) {
-            sections.push(metrics);
+            details.push(format!("\n{}", metrics.trim_end()));
         }
-        sections.push(self.format_footer(spec, result, featured_run));
-        sections.join("\n").trim_end().to_owned()
+        let footer = self.format_footer(spec, result, featured_run);
+        last_screen(
+            self.result_line(index, line),
+            result.assessment().reason(),
+            details,
+            &footer,
+        )
     }
 
     /// Formats the replay command, the paths of the report and the lesson, and the next steps.
@@ -176,6 +185,9 @@ impl ChallengeReport<'_> {
         result: &SuiteResult,
         featured_run: Option<&RunResult>,
     ) -> Vec<String> {
+        if let Some(run) = featured_run.filter(|run| run.has_flooded) {
+            return Vec::from_iter(command_for_run(run, "traffic", "where the messages go"));
+        }
         let mut steps = Vec::new();
         if let Some(run) = featured_run
             && run.exchange_filter.is_none()
@@ -195,24 +207,39 @@ impl ChallengeReport<'_> {
             steps.push(format!(
                 "{eddy} test {name} --shrink {options}  # the smallest run that fails"
             ));
-        } else {
+        }
+        // If a type of request never succeeded, the node may be ignoring it.
+        if !can_shrink || featured_run.is_some_and(|run| run.anomalies.contains("stats")) {
             steps.push(protocol_command(spec));
         }
         steps
     }
 }
 
-/// Formats the explanation of a result, followed by its caveats and warnings.
-fn format_remarks(
-    spec: &TestSpec,
-    result: &SuiteResult,
-    featured_run: Option<&RunResult>,
-) -> String {
+/// Puts together the output of a test. `footer` may be empty.
+pub(super) fn last_screen(
+    result: Line,
+    reason: Option<&str>,
+    details: Vec<String>,
+    footer: &str,
+) -> LastScreen {
+    let headline = reason.map(|reason| Line::plain(wrap_text(reason, "")));
+    let footer = format!("\n{footer}");
+    LastScreen {
+        result: [result].into_iter().chain(headline).collect(),
+        details,
+        footer: footer
+            .trim_end()
+            .lines()
+            .map(|line| Line::plain(line.to_owned()))
+            .collect(),
+    }
+}
+
+/// Returns the evidence for a result, followed by its caveats and warnings.
+fn remarks(spec: &TestSpec, result: &SuiteResult, featured_run: Option<&RunResult>) -> Vec<String> {
     let assessment = result.assessment();
     let mut remarks = Vec::new();
-    if let Some(reason) = assessment.reason() {
-        remarks.push(wrap_text(reason, ""));
-    }
     if let Some(note) = result.timeout_note() {
         remarks.push(wrap_text(&note, ""));
     }
@@ -249,7 +276,7 @@ fn format_remarks(
     for warning in warning_lines(result).into_iter().take(WARNINGS_MAX) {
         remarks.push(wrap_text(&warning.text, ""));
     }
-    remarks.iter().map(|remark| format!("{remark}\n")).collect()
+    remarks
 }
 
 /// Returns the commands that search for deeper bugs and that start the next challenge.
@@ -312,7 +339,7 @@ fn step_toward_verdict(
 }
 
 /// Returns the command that describes the workload's protocol.
-fn protocol_command(spec: &TestSpec) -> String {
+pub(super) fn protocol_command(spec: &TestSpec) -> String {
     format!(
         "{} workloads {}  # the messages, and what the checker requires",
         own_program_name(),

@@ -6,8 +6,8 @@ mod challenge_metrics;
 mod crashes;
 pub mod json;
 pub mod junit;
-mod lessons;
 pub mod list;
+pub mod markdown;
 pub mod messages;
 pub mod ranking;
 mod recovery;
@@ -74,9 +74,7 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
         .into_iter()
         .flat_map(detail_lines)
     {
-        for note in line.lines() {
-            table.push_unwrapped_note(note);
-        }
+        table.push_note(&line);
     }
     if let Some(aside) = result.aside() {
         table.push_note(aside);

@@ -4,18 +4,18 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::terminal::{print, print_in};
+use eddy_harness::terminal::print;
 use eddy_harness::text::{counted, list};
 use eddy_harness::warning::WarningKind;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::challenge::{build_error, crash_details, replay_command};
+use super::challenge::{build_error, crash_details, last_screen, protocol_command, replay_command};
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
 use super::{crashes, headline_status};
 use crate::results::{Bench, RunResult, SuiteResult, is_handler_problem};
-use crate::run::detail_lines;
+use crate::run::{Line, detail_lines};
 use crate::scheduler::{Strategies, Strategy};
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
@@ -106,11 +106,29 @@ impl SwarmReport<'_> {
             counted(self.result.runs.len(), "run"),
             self.result.wall_time.as_secs_f64()
         );
-        print_in(color, &headline);
-        if !is_brief {
-            let parts = [self.details(), self.coverage_text(), self.next_steps()];
-            print(parts.join("\n").trim_end());
+        let result = Line::colored(color, headline);
+        if is_brief {
+            return result.print();
         }
+        let mut details = match self.failing_run() {
+            Some(run) => self.bug_remarks(run),
+            None => [self.doubt_remarks(), self.recovery_remarks()].concat(),
+        };
+        details.push(format!("\n{}", self.coverage_text().trim_end()));
+        last_screen(
+            result,
+            self.reason().as_deref(),
+            details,
+            &self.next_steps(),
+        )
+        .print();
+    }
+
+    /// Returns why the search failed or is inconclusive.
+    fn reason(&self) -> Option<String> {
+        self.failing_run()
+            .and_then(RunResult::bug_reason)
+            .or_else(|| self.result.assessment().reason().map(str::to_owned))
     }
 
     /// Returns the result as JSON.
@@ -127,7 +145,7 @@ impl SwarmReport<'_> {
         });
         json!({
             "assessment": assessment.name(),
-            "reason": self.failing_run().and_then(RunResult::bug_reason).as_deref().or(assessment.reason()),
+            "reason": self.reason(),
             "caveat": self.result.handler_caveat(),
             "runs": self.result.runs.len(),
             "aimed-crashes": crashes::survived_count(&self.result.runs),
@@ -169,20 +187,9 @@ impl SwarmReport<'_> {
         self.result.bench == Bench::Simulated
     }
 
-    fn details(&self) -> String {
-        let remarks = match self.failing_run() {
-            Some(run) => self.bug_remarks(run),
-            None => [self.doubt_remarks(), self.recovery_remarks()].concat(),
-        };
-        remarks.iter().map(|remark| format!("{remark}\n")).collect()
-    }
-
     /// Explains the failure of `run`, and describes the run's configuration.
     fn bug_remarks(&self, run: &RunResult) -> Vec<String> {
         let mut remarks = Vec::new();
-        if let Some(reason) = run.bug_reason() {
-            remarks.push(wrap_text(&reason, ""));
-        }
         if let Some(details) = crash_details(run) {
             remarks.push(details);
         }
@@ -208,8 +215,7 @@ impl SwarmReport<'_> {
     /// with the handlers.
     fn doubt_remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
-        if let Some(reason) = self.result.assessment().reason() {
-            remarks.push(wrap_text(reason, ""));
+        if self.reason().is_some() {
             if let Some(error) = self.result.runs.iter().find_map(build_error) {
                 remarks.push(error);
             }
@@ -295,7 +301,10 @@ impl SwarmReport<'_> {
         }
         faults.sort();
         faults.dedup();
-        let mut notes = if faults.is_empty() {
+        // A search that stops early may not have got to its faults, and crashes have their own count.
+        let mut notes = if self.reason().is_some() || self.config.crashes.is_some() {
+            String::new()
+        } else if faults.is_empty() {
             "Faults: none.".to_owned()
         } else {
             format!("Faults: {}.", list(faults))
@@ -312,7 +321,7 @@ impl SwarmReport<'_> {
             let runs = counted(self.discarded_count(), "run");
             notes += &format!(" Eddy discarded {runs} during which the machine was overloaded.");
         }
-        format!("{}{}\n", table.to_text(), wrap_text(&notes, ""))
+        format!("{}{}\n", table.to_text(), wrap_text(notes.trim_start(), ""))
     }
 
     fn next_steps(&self) -> String {
@@ -328,6 +337,14 @@ impl SwarmReport<'_> {
             }
         }
         let next_step = match self.failing_run() {
+            Some(run)
+                if run
+                    .breach
+                    .as_ref()
+                    .is_some_and(|breach| breach.explains_run) =>
+            {
+                Some(protocol_command(&self.strategies.test_for_seed(Seed(1)).1))
+            }
             Some(run) => self.shrink_step(run),
             None => self.longer_search_step(),
         };

@@ -505,7 +505,7 @@ fn report_starts_with_the_test_and_its_limits() {
         answer.split_once("</section>").unwrap().0.to_owned()
     };
     let lost_values = top_of_report("3d");
-    assert!(lost_values.contains(">not met<") && lost_values.contains("There is no latency"));
+    assert!(lost_values.contains(">not met<") && !lost_values.contains("<table"));
     dir.set_results(7.25, 700);
     for (suite, parts) in [
         ("3d", ["broadcast-3d", ">not met<", "700 ✗", "≤ 600"]),

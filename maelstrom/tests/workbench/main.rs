@@ -11,6 +11,7 @@ mod console;
 mod crashes;
 mod documented_commands;
 mod executable;
+mod failures;
 mod interruption;
 mod layers;
 mod limited;

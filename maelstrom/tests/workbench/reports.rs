@@ -121,7 +121,9 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
     for link in links {
         links::assert_target_exists(&reports, &operations, &link);
     }
-    assert!(reports.results.explanation().is_some() && page.contains("<h2>Why</h2>"));
+    assert!(
+        reports.results.explanation().is_some() && page.contains("<summary>The checker's details")
+    );
     // When the report is written, two entries are attached to the results: `perf` (for the plots) and `timeline`.
     let perf = reports.results.attached("perf").unwrap();
     assert_eq!(

@@ -68,7 +68,7 @@ fn page_of_a_maelstrom_run_has_its_explanation() {
     connection.write_all(request.as_bytes()).unwrap();
     let mut page = String::new();
     connection.read_to_string(&mut page).unwrap();
-    for part in ["never got the value", "A partition separated"] {
+    for part in ["never got the value", "A partition began"] {
         assert!(page.contains(part), "{page}");
     }
 }

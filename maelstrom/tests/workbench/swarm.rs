@@ -212,7 +212,11 @@ fn swarm_stops_at_a_failure_and_the_replay_shows_what_the_adversary_did() {
     let console_output = run_eddy(&dir, arguments, 1);
     assert!(
         console_output.starts_with("lin-kv under the swarm: NOT SOLVED")
-            && console_output.lines().count() <= 32,
+            && console_output
+                .lines()
+                .filter(|line| !line.ends_with(" more"))
+                .count()
+                <= 32,
         "{console_output}"
     );
     let replay = console_output

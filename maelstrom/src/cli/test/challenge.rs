@@ -13,10 +13,9 @@ use crate::exit::{exit_code, usage_error};
 use crate::report::BuildComparison;
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::run::console::print;
-use crate::run::{run_in_memory, shrink};
+use crate::run::shrink;
 use crate::scheduler::{Challenge, HarnessChoice, RunPreferences};
 use crate::seed::Seed;
-use crate::simulation::Reduction;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
 use crate::views::challenge::ChallengeReport;
@@ -189,7 +188,7 @@ fn first_run_with_bug(result: &SuiteResult) -> Option<&RunResult> {
     result.runs.iter().find(|run| run.has_bug())
 }
 
-/// Shrinks the run of `seed` in the suite at `index`, and prints the smallest run that fails.
+/// Shrinks the run of `seed` in the suite at `index`, and tests that suite again with only the smallest run.
 fn shrink_and_print(
     report: &ChallengeReport<'_>,
     index: usize,
@@ -204,29 +203,6 @@ fn shrink_and_print(
         report.print(Some(index));
         return Ok(());
     };
-    // The summary of `eddy test -w` has more detail, but would end with Maelstrom's approval of a
-    // valid run.
-    let needs_assessment = first_run_with_bug(&report.results[index])
-        .is_some_and(RunResult::is_finding_beyond_verdict)
-        || run_in_memory(&spec.reduced(&reduction), seed)
-            .is_ok_and(|smallest| smallest.is_finding_beyond_verdict());
-    if !needs_assessment {
-        shrink::store_and_print(&spec.reduced(&reduction), seed, report.reporting);
-        return Ok(());
-    }
-
-    assess_reduced_run(report, index, seed, reduction, bench, workbench)
-}
-
-/// Tests the suite at `index` again, with only the shrunk run, and prints the assessment.
-fn assess_reduced_run(
-    report: &ChallengeReport<'_>,
-    index: usize,
-    seed: Seed,
-    reduction: Reduction,
-    bench: Option<Bench>,
-    workbench: &Workbench,
-) -> Result<()> {
     // A swarm has one job, whatever the number of suites.
     let suites = if report.config.swarm {
         report.challenge.suites.clone()

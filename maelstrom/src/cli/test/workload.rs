@@ -11,7 +11,7 @@ use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
 use crate::exit::{maelstrom_exit_code, usage_error};
 use crate::results::{Bench, RunResult, SuiteResult};
-use crate::run::console::print;
+use crate::run::console::{print, print_fitted};
 use crate::run::shrink;
 use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Task};
 use crate::seed::Seed;
@@ -154,12 +154,12 @@ fn print_survey(job: &Job, result: &SuiteResult, reporting: &Reporting) -> Resul
     let report = Report { job, result };
     match reporting.output() {
         Output::Json => print(&format!("{:#}", report.to_json())),
-        Output::Verbose => print(&format!(
+        Output::Verbose => print_fitted(&format!(
             "{}\n{}",
             format_seed_table(runs),
             report.to_text()
         )),
-        Output::Summary => print(&report.to_text()),
+        Output::Summary => print_fitted(&report.to_text()),
     }
     Ok(())
 }

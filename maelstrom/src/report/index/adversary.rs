@@ -1,7 +1,6 @@
 //! Renders the adversary section of a run's HTML report. The *adversary* is a fault injector that observes the run and
 //! attacks the most important node, such as the leader. Each action of the adversary is called a *move*.
 
-use eddy_harness::text::counted;
 use eddy_harness::trace::adversary_moves;
 use maud::{Markup, html};
 
@@ -13,9 +12,8 @@ pub(super) fn render_moves(history: &History) -> Markup {
     let moves = adversary_moves(history);
     html! {
         @if !moves.is_empty() {
-            h2 { "The adversary's moves" }
             details {
-                summary { (counted(moves.len(), "move")) }
+                summary { "The adversary's moves" }
                 pre.why { @for adversary_move in &moves { (adversary_move) "\n" } }
             }
         }

@@ -10,8 +10,8 @@ use maud::{Markup, html};
 use crate::check::Results;
 use crate::report::page;
 use crate::results::{
-    Bench, MachineLoad, Metric, Metrics, Reference, Refusals, RunResult, SuiteResult, format_bound,
-    format_metric_or_dash, is_fatal_to_all_runs, is_valid_in_eddy, lost_value_count,
+    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
+    format_metric_or_dash, is_fatal_to_all_runs, section_for,
 };
 use crate::spec::SuiteTag;
 use crate::stored::is_anomaly_missed;
@@ -20,8 +20,8 @@ use crate::table::Table;
 /// The styles of this part of the page.
 pub(super) const STYLE: &str = "
 .answers { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)); gap: 1rem; }
-.answer { min-width: 0; padding: .2rem 1.2rem .6rem; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
-.answer h2 { font-size: 1.7rem; margin: .5rem 0; } .answer p { margin: .5rem 0; overflow-wrap: anywhere; }
+.answer { min-width: 0; }
+.answer h2 { font-size: clamp(1.3rem, 4vw, 1.7rem); margin: .5rem 0 0; } .answer p { margin: .5rem 0; overflow-wrap: anywhere; }
 .answer th.n { white-space: normal; vertical-align: bottom; } .answer tbody :is(th, td) { white-space: nowrap; }
 .answer .missed { color: var(--wrong); }
 .overload { padding: .4rem 1rem; border-left: 4px solid var(--fault-ink); background: var(--fault); }";
@@ -29,7 +29,7 @@ pub(super) const STYLE: &str = "
 /// How one run did in each of its tests.
 pub(super) struct Answer {
     results: Vec<SuiteResult>,
-    load: Option<MachineLoad>,
+    pub run: RunResult,
 }
 
 impl Answer {
@@ -40,7 +40,6 @@ impl Answer {
         results: Option<&Results>,
     ) -> Answer {
         let run = RunResult {
-            warnings: summary.warnings.to_vec(),
             load: MachineLoad::read_from_run(directory.path()),
             ..run_result(directory, summary, results)
         };
@@ -56,7 +55,7 @@ impl Answer {
                 .into_iter()
                 .map(to_result)
                 .collect(),
-            load: run.load,
+            run,
         }
     }
 
@@ -68,10 +67,25 @@ impl Answer {
             .reduce(|joined, next| format!("{joined}, {next}"))
     }
 
+    /// Renders the section of a lesson that teaches how the run has failed, if there is one.
+    pub fn render_lesson(&self) -> Markup {
+        let section = self
+            .results
+            .iter()
+            .filter(|result| !result.is_passing())
+            .find_map(|result| section_for(result, &self.run));
+        html! {
+            @if let Some(section) = section {
+                h2 { "The lesson" }
+                p { code { (section.link) } " (" (section.idea) ")" }
+            }
+        }
+    }
+
     pub fn render(&self) -> Markup {
         html! {
             div.answers { @for result in &self.results { (render_test(result)) } }
-            @if let Some(load) = self.load.filter(|load| load.is_overloaded()) {
+            @if let Some(load) = self.run.load.filter(|load| load.is_overloaded()) {
                 p.overload { b { "The machine was overloaded" } " (" (load) "), which raises latencies and msgs/op." }
             }
         }
@@ -84,7 +98,10 @@ fn run_result(
     results: Option<&Results>,
 ) -> RunResult {
     if let Some(failure) = summary.failure {
-        let result = RunResult::from_failure(failure);
+        let result = RunResult {
+            warnings: summary.warnings.to_vec(),
+            ..RunResult::from_failure(failure)
+        };
         return if is_fatal_to_all_runs(failure) {
             result.excuse(Ending::HarnessError)
         } else {
@@ -104,17 +121,13 @@ fn run_result(
     let metrics = Metrics::read(maelstrom_edn.as_ref().unwrap_or(&edn), summary.history);
     let counts_anomalies =
         results.verdict() == metrics.verdict || is_anomaly_missed(metrics.verdict, results);
-    RunResult {
-        anomalies: if counts_anomalies {
-            results.failures()
-        } else {
-            BTreeSet::new()
-        },
-        recovery_observation: results.recovery_observation(),
-        refusals: Refusals::count(summary.history),
-        is_valid_in_eddy: is_valid_in_eddy(&edn),
-        ..RunResult::from_metrics(metrics)
+    let stacks = directory.stacks().unwrap_or_default();
+    let mut run = RunResult::with_evidence(results, summary.history, summary.warnings, &stacks);
+    run.metrics = RunResult::from_metrics(metrics).metrics;
+    if !counts_anomalies {
+        run.anomalies.clear();
     }
+    run
 }
 
 fn outcome(result: &SuiteResult) -> String {
@@ -141,7 +154,7 @@ fn render_test(result: &SuiteResult) -> Markup {
             @for reason in reasons { p { b { (reason) } } }
             @if let Some(caveat) = result.handler_caveat() { p { b { (caveat) } } }
             @if let Some(caveat) = result.custom_options_caveat() { p { (caveat) } }
-            @if let Some(metrics) = run.metrics() { (render_metrics(result, metrics)) }
+            @if let Some(metrics) = run.metrics().filter(|_| !run.has_bug()) { (render_metrics(result, metrics)) }
         }
     }
 }
@@ -191,9 +204,7 @@ fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
     html! {
         (table.to_html())
         p.quiet {
-            @if lost_value_count(metrics) > 0 {
-                "There is no latency, because some values never reached every node."
-            } @else if has_stable_latency {
+            @if has_stable_latency {
                 "The times show how long a value takes to reach every node."
             } @else {
                 "The times are the latencies of successful requests."

@@ -13,7 +13,7 @@ mod real_time;
 mod simulated;
 
 pub use real_time::shrink_real_time;
-pub use simulated::{find_smallest_run, shrink_simulated, store_and_print};
+pub use simulated::{find_smallest_run, shrink_simulated};
 
 fn print_progress(text: &str) {
     eddy_harness::stderr::eprint_line(format_args!("shrinking: {text}"));

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use super::confidence::lower_bound;
 use super::print_progress;
 use crate::Workbench;
-use crate::run::console::print;
+use crate::run::console::print_fitted;
 use crate::run::{FinishedRun, perform_run};
 use crate::seed::Seed;
 use crate::simulation::is_same_failure;
@@ -85,13 +85,13 @@ pub fn shrink_real_time(
     });
     match confirmed_candidate {
         Some((candidate, trials)) => {
-            print(&format!("\n{}", search.outcome_message(&trials, true)));
+            print_fitted(&format!("\n{}", search.outcome_message(&trials, true)));
             trials.last_failure.or(candidate.trials.last_failure)
         }
         None => {
             search.run_duration = original_run.history.end();
             let trials = search.run_confirmation_trials(spec);
-            print(&format!("\n{}", search.outcome_message(&trials, false)));
+            print_fitted(&format!("\n{}", search.outcome_message(&trials, false)));
             None
         }
     }

@@ -13,7 +13,7 @@ use eddy_harness::progress;
 
 use super::print_progress;
 use crate::exit::usage_error;
-use crate::run::console::print;
+use crate::run::console::print_fitted;
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
@@ -32,17 +32,12 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     let Some(reduction) = find_smallest_run(spec, seed, reporting)? else {
         return Ok(false);
     };
-    store_and_print(&spec.reduced(&reduction), seed, reporting);
-    Ok(true)
-}
-
-/// Performs a shrunk run, and prints its summary.
-pub fn store_and_print(smallest: &TestSpec, seed: Seed, reporting: &Reporting) {
-    match perform_run(smallest, seed, Verbosity::Quiet) {
+    match perform_run(&spec.reduced(&reduction), seed, Verbosity::Quiet) {
         Ok(finished) => finished.print(reporting.output()),
         // An error is expected here if the original failure was a node crash.
-        Err(failure) => print(&format!("{failure:#}")),
+        Err(failure) => print_fitted(&format!("{failure:#}")),
     }
+    Ok(true)
 }
 
 /// Shrinks the failing run that `seed` produces, and prints how far that succeeded. Returns `None` if the search found
@@ -64,7 +59,7 @@ pub fn find_smallest_run(
     }
     let replay_budget = shrink_budget().map_err(usage_error)?;
     if replay_budget == 0 {
-        print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
+        print_fitted("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(None);
     }
     let replayer = Replayer::new(spec, seed, reporting.shrink_for.map(Duration::from_secs));
@@ -84,7 +79,7 @@ pub fn find_smallest_run(
     let is_canceled = cancellation.check().is_err();
     let (Some(Shrunk { reduction, trials }), Some(original)) = (shrunk, replayer.original.get())
     else {
-        print(if is_canceled {
+        print_fitted(if is_canceled {
             "\nNOT SHRUNK: the search was interrupted."
         } else {
             "\nNOT SHRUNK: only a run with an anomaly, a crash, a warning that proves a bug or a violation of total \
@@ -97,7 +92,7 @@ pub fn find_smallest_run(
     let smallest = spec.reduced(&reduction);
     if is_canceled {
         let command = with_flag(&command_line(&smallest, seed), "--vary");
-        print(&format!(
+        print_fitted(&format!(
             "\nThe search was interrupted after {run_count}. The smallest failing run so far:\nreplay: {command}"
         ));
         return Ok(None);
@@ -108,13 +103,13 @@ pub fn find_smallest_run(
         ""
     };
     if reduction == initial {
-        print(&format!(
+        print_fitted(&format!(
             "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {run_count}.{timeout_note}"
         ));
         return Ok(None);
     }
     let size = Size::of(&smallest.simulate(seed)?);
-    print(&format!(
+    print_fitted(&format!(
         "\nSHRUNK in {run_count}, from {} to {size}.{timeout_note}",
         original.size
     ));

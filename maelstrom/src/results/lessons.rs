@@ -2,7 +2,7 @@
 
 use eddy_harness::warning::WarningKind;
 
-use crate::results::{Metric, RunResult, SuiteResult};
+use super::{Metric, RunResult, SuiteResult};
 
 /// A way in which a challenge can fail.
 #[derive(Clone, Copy)]
@@ -12,7 +12,7 @@ enum Symptom {
     /// The checker found the anomaly of this name.
     Anomaly(&'static str),
     Warning(WarningKind),
-    /// The program is correct, but misses Fly.io's limit on messages.
+    /// The program misses Fly.io's limit on messages, possibly by so much that the run aborts.
     TooManyMessages,
     /// The program is correct, but misses one of Fly.io's limits on latency.
     TooSlow,
@@ -21,7 +21,7 @@ enum Symptom {
 }
 
 /// A section of a lesson.
-pub(super) struct Section {
+pub struct Section {
     /// The start of the numbers of the challenges to which it applies, such as `3` or `3d`.
     challenge: &'static str,
     symptoms: &'static [Symptom],
@@ -117,7 +117,7 @@ const SECTIONS: &[Section] = &[
 ];
 
 /// Returns the section that teaches the failure of one of Fly.io's challenges, which `run` shows.
-pub(super) fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'static Section> {
+pub fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'static Section> {
     let challenge = result.suite.challenge.as_ref()?;
     SECTIONS.iter().find(|section| {
         challenge.starts_with(section.challenge)
@@ -142,7 +142,10 @@ impl Symptom {
             Symptom::Cause(name) => run.cause_name == Some(name),
             Symptom::Anomaly(name) => run.anomalies.contains(name),
             Symptom::Warning(kind) => run.warning(kind).is_some(),
-            Symptom::TooManyMessages => misses(Metric::MsgsPerOp),
+            Symptom::TooManyMessages => {
+                misses(Metric::MsgsPerOp)
+                    || (run.has_flooded && result.suite.limits.contains_key(&Metric::MsgsPerOp))
+            }
             Symptom::TooSlow => misses(Metric::Median) || misses(Metric::Max),
             Symptom::LockWait => {
                 let is_stuck = run.warning(WarningKind::Stuck).is_some();
@@ -176,6 +179,17 @@ mod tests {
                 .ends_with("#5-batches")
         );
         assert_eq!(link(&example("3d", 23.0, 200.0)), None);
+    }
+
+    #[test]
+    fn flood_leads_to_a_lesson_only_if_messages_are_limited() {
+        let flood = eddy_harness::host::TooManyMessages {
+            limit: 1,
+            at: Default::default(),
+        };
+        let run = RunResult::from_failure(&flood.into());
+        let has_lesson = |suite| section_for(&SuiteResult::example(suite, &[&[]]), &run).is_some();
+        assert_eq!(["3b", "3d", "3e"].map(has_lesson), [false, true, true]);
     }
 
     #[test]
