@@ -3,10 +3,9 @@
 use eddy_harness::text::{list, rounded};
 
 use super::TuningReport;
-use crate::results::{Bench, Metric, format_metric_value};
+use crate::results::{Bench, Metric, format_metric_value, section_for};
 use crate::tuning::{Answer, Setting, Status, Trial};
 use crate::views::command_for_program;
-use crate::views::lessons::section_for;
 
 /// Half the interval explains at most twice the messages. Growth beyond that by this ratio is more
 /// than the differences between seeds.
