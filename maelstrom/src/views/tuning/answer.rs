@@ -190,7 +190,11 @@ impl TuningReport<'_> {
         };
         self.tuning.trials.windows(2).rev().find_map(|pair| {
             let (shorter, longer) = (&pair[0], &pair[1]);
-            let has_excess = scaled_cost(shorter)? > EXCESS_GROWTH_MIN * scaled_cost(longer)?;
+            let has_excess = match shorter.status() {
+                // A run is aborted only far above the limit.
+                Status::Storm => longer.usage(&self.tuning.target)?.messages <= 1.0,
+                _ => scaled_cost(shorter)? > EXCESS_GROWTH_MIN * scaled_cost(longer)?,
+            };
             (has_excess && shorter.setting.scale().factor() < 1.0).then_some(shorter)
         })
     }

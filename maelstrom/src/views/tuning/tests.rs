@@ -132,3 +132,12 @@ fn curves_are_not_compared_without_points_of_equal_latency() {
     let tuning = search(None, |_, _| run(12.0, 50.0, 100.0));
     assert!(!text(&tuning).contains("one-file"));
 }
+
+#[test]
+fn sudden_storm_points_to_the_timeouts() {
+    let tuning = search(None, |factor, _| match factor {
+        ..0.65 => storm(),
+        _ => batches(10.0, factor),
+    });
+    assert!(text(&tuning).contains("the jump in messages at ×0.6"));
+}
