@@ -17,7 +17,7 @@ use super::{featured_suite_index, run_count, traffic_command};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
-use crate::table::{LINE_WIDTH, wrap_text};
+use crate::table::{line_width, wrap_text};
 use crate::views::warnings::warning_lines;
 use crate::views::{describe_conditions, unchecked_recovery_note};
 
@@ -138,7 +138,7 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
             .filter(|row| row.job.suite.bin == program)
             .collect();
         let title = format!("{program}: {}", program_rows[0].job.spec.workload.summary());
-        let (table, shown_metrics) = table::fit_to_line(&program_rows, LINE_WIDTH);
+        let (table, shown_metrics) = table::fit_to_line(&program_rows, line_width());
         sections.push(format!("{}\n{}", wrap_text(&title, ""), table.to_text()));
         metrics.extend(shown_metrics);
     }
