@@ -86,8 +86,7 @@ fn each_kind_of_program_gets_its_answer() {
         Timeouts scale too. To vary only one interval, use --parameter.
 
         None of the factors from 0.1 to 4 meets 3d. Those that are fast enough send too many messages. The
-        closest is ×0.2: the median latency is 400 ms (limit 400) and the maximum latency is 700 ms (limit
-        600).
+        closest is ×0.2: the maximum latency is 700 ms (limit 600).
         Timeouts scale too. To vary only one interval, use --parameter.
         lesson:  challenges/broadcast/README.md#4-star
 
