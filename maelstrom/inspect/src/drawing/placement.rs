@@ -35,6 +35,8 @@ pub(super) struct PlacedMark<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Boundary {
     time: Duration,
+    /// In a shrunk run, a fault often ends at the instant in which it drops a message. The drop comes first.
+    follows_drop: bool,
     /// The index of the event that the mark illustrates, which breaks ties between equal times.
     event: usize,
     /// A message precedes the span that its arrival begins.
@@ -100,20 +102,20 @@ impl<'a> Placement<'a> {
 
     /// Returns the start and the end of each mark, in time order.
     fn boundaries(&self) -> Vec<Boundary> {
+        let marks = &self.timeline.marks;
+        let is_drop = |mark: &&Mark| mark.shape == Shape::Message && mark.to.is_none();
         let mut boundaries = Vec::new();
-        for (mark_index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
-            boundaries.push(Boundary {
-                time: mark.from,
-                event: mark.event,
-                is_end: false,
-                mark_index,
-            });
-            if let Some(time) = mark.to {
+        for (mark_index, mark) in marks.iter().enumerate() {
+            for (time, is_end) in [(Some(mark.from), false), (mark.to, true)] {
+                let Some(time) = time else { continue };
+                let ends_fault = is_end && matches!(mark.shape, Shape::Band | Shape::Cut);
                 boundaries.push(Boundary {
                     time,
+                    follows_drop: (ends_fault || mark.shape == Shape::Note)
+                        && marks.iter().filter(is_drop).any(|drop| drop.from == time),
                     event: mark.event,
-                    is_end: true,
                     mark_index,
+                    is_end,
                 });
             }
         }
@@ -132,12 +134,7 @@ impl<'a> Placement<'a> {
         } in self.boundaries()
         {
             let mark = self.marks[mark_index].mark;
-            // An arrow must not end at its own start, or beneath another label.
-            let needs_room = match mark.shape {
-                Shape::Span => false,
-                Shape::Message => true,
-                _ => !is_end,
-            };
+            let needs_room = mark.shape != Shape::Span;
             let is_same_time = self
                 .column_times
                 .last()
@@ -253,5 +250,43 @@ impl<'a> Placement<'a> {
     /// the lanes.
     pub fn position_or_end(&self, column: Option<usize>) -> f64 {
         column.map_or(self.end - 8.0, |column| self.column_positions[column])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_harness::explanation::Tone;
+
+    use super::*;
+
+    #[test]
+    fn drop_lies_inside_a_partition_that_ends_at_the_same_instant() {
+        let mark = |shape, to| Mark {
+            event: 0,
+            tone: Tone::Wrong,
+            label: String::new(),
+            shape,
+            beside: Vec::new(),
+            lanes: [0, 1],
+            from: Duration::ZERO,
+            to,
+        };
+        let timeline = Timeline {
+            marks: vec![
+                mark(Shape::Cut, Some(Duration::ZERO)),
+                mark(Shape::Note, None),
+                mark(Shape::Message, None),
+            ],
+            ..Timeline::default()
+        };
+        let placement = Placement::new(&timeline, Layout::Wide);
+        let columns = placement
+            .marks
+            .iter()
+            .map(|placed| (placed.start_column, placed.end_column));
+        assert_eq!(
+            Vec::from_iter(columns),
+            [(0, Some(2)), (2, None), (1, None)]
+        );
     }
 }
