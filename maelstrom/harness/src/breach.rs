@@ -57,7 +57,9 @@ impl Results {
                 "The node has no handler for {}: every reply was error 10 (not-supported).",
                 list(types)
             ),
-            explains_run: self.failures_follow_from(kind, &self.workload_failures(), history),
+            // The checker of echo counts an error as a wrong answer.
+            explains_run: history.clients().all(|op| op.kind != Kind::Ok)
+                || self.failures_follow_from(kind, &self.workload_failures(), history),
         });
     }
 

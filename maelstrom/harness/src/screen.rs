@@ -9,7 +9,7 @@ use textwrap::{Options, WordSeparator, WordSplitter};
 pub const LINE_WIDTH: usize = 100;
 
 /// A line continues below its second column if that begins this early, as after a time or a label.
-const HANGING_INDENT_MAX: usize = 20;
+const HANGING_INDENT_MAX: usize = 24;
 
 /// A longer word, which is usually JSON, may break after a comma. With the deepest indent, it would
 /// not fit in 80 columns.
@@ -153,7 +153,7 @@ fn command_start(line: &str) -> Option<usize> {
 }
 
 fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
-    let has_code = line.matches('`').count() % 2 == 0;
+    let has_code = line.matches('`').count().is_multiple_of(2);
     let mut words = Vec::new();
     let mut is_in_code = false;
     let mut start = 0;

@@ -3,6 +3,7 @@
 //! If the workload spreads values through the cluster, as `broadcast` does, the report also shows how they spread. The
 //! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
 
+use eddy_harness::screen::Stream;
 use eddy_harness::store::RunRecord;
 use eddy_harness::text::{counted, shortened};
 use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
@@ -71,7 +72,7 @@ impl Report<'_> {
         } else {
             parts.extend([
                 message_type_table(traffic).to_text(),
-                align_columns(&summary_rows(traffic)),
+                Stream::Stdout.fit(&align_columns(&summary_rows(traffic))),
             ]);
         }
         parts.extend(traffic.values.as_ref().and_then(format_slowest_path));

@@ -124,3 +124,22 @@ fn missing_handler_is_named_and_leads_to_the_protocol() {
         }
     });
 }
+
+#[test]
+#[ignore = "needs Python"]
+fn missing_echo_handler_is_the_only_problem() {
+    let Some(python) = python_path() else {
+        return skipped("python3");
+    };
+    let eddy = Eddy::new();
+    let node = FLOOD.replace(
+        r#"type=body["type"] + "_ok""#,
+        r#"**({"type": "error", "code": 10} if "echo" in body else {"type": "init_ok"})"#,
+    );
+    fs::write(eddy.path("node.py"), node).unwrap();
+    let output = eddy.run(&format!(
+        "test 1 --seed 1 --time-limit 1 --bin {python} -- -S node.py"
+    ));
+    output.expect(1, &["The node has no handler for echo"]);
+    assert!(!output.text.contains("Invalid:"), "{}", output.text);
+}
