@@ -41,7 +41,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    pub(super) fn highest(self) -> f64 {
+    pub fn highest(self) -> f64 {
         self.messages.max(self.latency)
     }
 

@@ -11,6 +11,9 @@ use crate::views::command_for_program;
 /// than the differences between seeds.
 const EXCESS_GROWTH_MIN: f64 = 1.15;
 
+/// The maximum latency differs by about this much between seeds.
+const NARROW_ROOM_PERCENT: f64 = 5.0;
+
 impl TuningReport<'_> {
     pub(super) fn answer_text(&self) -> String {
         let name = self.tuning.target.short_name();
@@ -155,6 +158,21 @@ impl TuningReport<'_> {
             Status::Failed | Status::Measured => "fails with its timers unchanged",
         };
         format!("Your program {problem}. Fix that first.")
+    }
+
+    /// Says how far the chosen setting is from a limit, which is why a cheaper row may have lost.
+    pub(super) fn room_note(&self) -> Option<String> {
+        let (Answer::AlreadyMeets(trial) | Answer::Change(trial)) = self.tuning.answer() else {
+            return None;
+        };
+        let percent = 100.0 * (1.0 - trial.usage(&self.tuning.target)?.highest());
+        Some(if percent < NARROW_ROOM_PERCENT {
+            format!("That is within {NARROW_ROOM_PERCENT}% of a limit, so another run may miss it.")
+        } else {
+            format!(
+                "That leaves {percent:.0}% of room below the nearest limit, for a busy machine."
+            )
+        })
     }
 
     /// Says how the experiment differs from an edit of one interval.

@@ -8,7 +8,7 @@ mod tests;
 
 use std::path::Path;
 
-use eddy_harness::text::shortened;
+use eddy_harness::text::{counted, shortened};
 use serde_json::{Value as Json, json};
 
 use super::describe_conditions;
@@ -51,7 +51,11 @@ impl TuningReport<'_> {
             }
             text.push('\n');
         }
-        for paragraph in [self.answer_text()].into_iter().chain(self.timeout_note()) {
+        for paragraph in [self.answer_text()]
+            .into_iter()
+            .chain(self.room_note())
+            .chain(self.timeout_note())
+        {
             text += &format!("{}\n", wrap_text(&paragraph, ""));
         }
         let footer: Vec<Vec<String>> = [("lesson:", self.lesson()), ("next:", self.next_command())]
@@ -168,7 +172,7 @@ impl TuningReport<'_> {
                 .iter()
                 .map(|metric| format_metric_or_dash(metric, result.worst(metric))),
         );
-        cells.push(result.runs.len().to_string());
+        cells.push(counted(result.runs.len(), "run"));
         cells.extend(
             self.suites
                 .iter()

@@ -37,11 +37,11 @@ fn table_ends_with_the_factor_to_apply() {
     expect![[r#"
         Challenges 3d and 3e (broadcast): 25 nodes, 100 ops/s, 100 ms per hop
           timers      msgs/op  median ms  max ms  bytes/op  worst of  3d  3e
-          ×0.25         44.00        225     350         –         1  ✗   ✗
-        → ×0.4          27.50        300     500         –         3  ✓   ✗
-          ×0.5          22.00        350     600         –         1  ✓   ✗
-          ×1            11.00        600    1100         –         1  ✗   ✓
-          ×2             5.50       1100    2100         –         1  ✗   ✗
+          ×0.25         44.00        225     350         –     1 run  ✗   ✗
+        → ×0.4          27.50        300     500         –    3 runs  ✓   ✗
+          ×0.5          22.00        350     600         –     1 run  ✓   ✗
+          ×1            11.00        600    1100         –     1 run  ✗   ✓
+          ×2             5.50       1100    2100         –     1 run  ✗   ✗
           ×4            fails
           3d's limit     ≤ 30      ≤ 400   ≤ 600
           3e's limit     ≤ 20     ≤ 1000  ≤ 2000
@@ -49,6 +49,7 @@ fn table_ends_with_the_factor_to_apply() {
         Chart: chart.svg
 
         Make your timers about 0.4 times as long. That meets 3d with 27.5 msgs/op.
+        That leaves 8% of room below the nearest limit, for a busy machine.
         Timeouts scale too. To vary only one interval, use --parameter.
         next:  eddy test 3d --bin ./node  # after your edit"#]]
     .assert_eq(&text(&tuning));
@@ -61,7 +62,7 @@ fn each_kind_of_program_gets_its_answer() {
         ..search(None, |factor, _| batches(1.0, factor))
     };
     let tunings = [
-        search(None, |factor, _| batches(1.0, 0.3 * factor)),
+        search(None, |factor, _| batches(1.0, 0.499 * factor)),
         search(None, |factor, _| batches(17.0, 3.0 * factor)),
         search(None, |factor, _| {
             run(2.0 / factor, 300.0, 800.0 + 100.0 * factor)
@@ -82,7 +83,8 @@ fn each_kind_of_program_gets_its_answer() {
     ];
     let answers = tunings.map(|tuning| text(&tuning).split_once("\n\n").unwrap().1.to_owned());
     expect![[r#"
-        Your program already meets 3d, with 3.33 msgs/op.
+        Your program already meets 3d, with 2 msgs/op.
+        That is within 5% of a limit, so another run may miss it.
         Timeouts scale too. To vary only one interval, use --parameter.
 
         None of the factors from 0.1 to 4 meets 3d. Those that are fast enough send too many messages. The
@@ -106,6 +108,7 @@ fn each_kind_of_program_gets_its_answer() {
         lesson:  challenges/broadcast/README.md#4-star
 
         Timers make no difference to this program. Your program already meets 3d, with 23 msgs/op.
+        That leaves 23% of room below the nearest limit, for a busy machine.
 
         Your program fails with its timers unchanged. Fix that first.
         next:  eddy test 3d --bin ./node  # explains the failure
@@ -114,10 +117,12 @@ fn each_kind_of_program_gets_its_answer() {
         next:  eddy test 3d --bin ./node  # explains the failure
 
         Use MS=400. That meets 3d with 2.5 msgs/op.
+        That leaves 17% of room below the nearest limit, for a busy machine.
         next:  MS=400 eddy test 3d --bin ./node
 
         MS makes no difference to this program. Does it read that variable, or have {MS} in its arguments?
         Every value meets 3d, with about 3.33 msgs/op.
+        That leaves 33% of room below the nearest limit, for a busy machine.
         next:  MS=1 eddy test 3d --bin ./node
 
         Your program fails with every value of MS. Fix that first.
