@@ -26,6 +26,16 @@ pub enum Payload {
     Consumed(u64),
 }
 
+impl Payload {
+    /// Returns roughly how many bytes this payload and its key take in a batch.
+    pub fn size_with(&self, key: &str) -> usize {
+        match self {
+            Self::Msg(msg) => key.len() + msg.to_string().len(),
+            Self::Consumed(_) => key.len() + size_of::<u64>(),
+        }
+    }
+}
+
 /// An entry of a journal. `origin` and `number` identify the request that it came from.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "WireEntry", into = "WireEntry")]
@@ -110,6 +120,11 @@ impl Journal {
         &self.entries[self.high_water_mark..]
     }
 
+    /// Returns the entry at `position`, which must be less than the length.
+    pub fn entry(&self, position: usize) -> &Entry {
+        &self.entries[position]
+    }
+
     /// Returns the entries whose positions are in `range`.
     pub fn entries(&self, range: Range<usize>) -> &[Entry] {
         &self.entries[range]
@@ -131,17 +146,40 @@ impl Journal {
         is_next
     }
 
-    /// Appends an entry without checking its sequence number. Followers use this for entries from the leader.
-    pub fn append(&mut self, entry: Entry) {
+    /// Stores a leader's entry at `position`, which must not exceed the length. If another request is at that position,
+    /// removes it and all later entries first.
+    pub fn store(&mut self, position: usize, entry: Entry) {
+        let is_stored = self
+            .entries
+            .get(position)
+            .is_some_and(|own| own.origin == entry.origin && own.number == entry.number);
+        if !is_stored {
+            self.truncate(position);
+            self.append(entry);
+        }
+    }
+
+    fn append(&mut self, entry: Entry) {
         let origin = entry.origin;
         self.latest_requests
             .insert(origin.node, (origin.incarnation, entry.number));
         self.entries.push(entry);
     }
 
-    /// Removes the tail.
-    pub fn truncate_tail(&mut self) {
-        self.entries.truncate(self.high_water_mark);
+    /// Removes all entries after the first `len`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if that would remove a committed entry.
+    pub fn truncate(&mut self, len: usize) {
+        assert!(
+            len >= self.high_water_mark,
+            "committed entries never change"
+        );
+        if len >= self.entries.len() {
+            return;
+        }
+        self.entries.truncate(len);
         self.latest_requests.clear();
         for Entry { origin, number, .. } in &self.entries {
             self.latest_requests
@@ -261,7 +299,7 @@ mod tests {
         journal.append(entry("a", 0, 1, 1));
         journal.commit_up_to(1);
         journal.append(entry("a", 0, 1, 2));
-        journal.truncate_tail();
+        journal.truncate(1);
         assert_eq!((journal.len(), journal.high_water_mark()), (1, 1));
         assert!(journal.append_next(entry("a", 0, 1, 2)));
     }

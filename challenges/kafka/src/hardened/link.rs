@@ -1,5 +1,5 @@
 //! The connection (*link*) from this node to another node, called the *peer*. A link schedules messages, tracks
-//! acknowledgements, and detects failures.
+//! acknowledgements, and measures how long they take.
 //!
 //! Messages that request an acknowledgement are numbered consecutively. Other messages have no number.
 
@@ -15,28 +15,34 @@ pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The interval between heartbeats to a suspected peer. A restarted node must not send anything until it has received a
-/// message (see `Context::wait_for_cluster`), so a longer interval delays its return. A shorter one costs more messages
-/// during an outage.
-const SUSPECT_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+/// How long an acknowledgement may be late before the link *probes* the peer, with heartbeats that ask for an immediate
+/// reply. It must exceed `BACKGROUND_SEND_DELAY`, for which a healthy peer may hold an acknowledgement back.
+const PROBE_AFTER: Duration = Duration::from_millis(150);
+
+/// The interval between probes. A restarted node must not send anything until it has received a message (see
+/// `Context::wait_for_cluster`), so a longer interval delays its return. A shorter one costs more messages during an
+/// outage.
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The peer is suspected once a message has been unacknowledged for this duration plus two round trips.
 /// This node holds back client requests that depend on a suspected peer.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
-/// The peer is unreachable once it has acknowledged nothing for this duration plus two round trips.
-pub const UNREACHABLE_AFTER: Duration = Duration::from_secs(1);
+/// The peer is steady if it has not lagged for this duration. A node that stalls more often than that stays out of the
+/// in-sync replicas. A longer time would leave shards without their last replica for longer after a partition.
+const STEADY_AFTER: Duration = Duration::from_secs(5);
 
 /// The maximum amount by which a round-trip sample may exceed the current average. Larger samples are capped.
 ///
 /// The cap matters when a partition or a pause delays an acknowledgement. One sample can raise the average by at most
-/// 1/8 of the cap. Failover waits for `UNREACHABLE_AFTER` plus two average round trips, so that sample postpones the
+/// 1/8 of the cap. The lag limit includes two average round trips, so that sample postpones the
 /// next failover by at most 2/8 of the cap. With a lower cap, the average would adapt more slowly to a network that
 /// really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
-/// The maximum number of unacknowledged messages whose send times are tracked.
-const MAX_UNACKED_MESSAGES: usize = 64;
+/// The maximum number of unacknowledged messages whose send times are tracked. It covers a few seconds at full
+/// load. Beyond that, a round trip appears longer than it was.
+const MAX_UNACKED_MESSAGES: usize = 1024;
 
 /// This node's end of the connection to one peer.
 #[derive(Debug)]
@@ -47,14 +53,17 @@ pub struct Link {
     pub highest_received: u64,
     /// The shards for which the peer may have outdated information about the leader and the replicas.
     pub leaderships_to_send: BTreeSet<usize>,
+    /// The quorum delay that the peer last reported.
+    pub quorum_delay: Duration,
     /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
     /// The number and send time of each unacknowledged message.
     unacked_messages: VecDeque<(u64, Instant)>,
-    /// When the last acknowledgement arrived, or when the link was created or reset.
-    acked_at: Instant,
-    /// When this node first heard from the peer's current incarnation. The initial value is the link's creation time.
-    first_heard_at: Instant,
+    /// When the newest message that the peer has acknowledged was sent.
+    acked_through: Option<Instant>,
+    /// When the peer last lagged.
+    lagged_at: Option<Instant>,
+    latest_round_trip: Duration,
     /// The moving average of the round-trip time.
     round_trip: Duration,
     /// The deadline for sending the next message, or `None` if no message is scheduled.
@@ -74,10 +83,12 @@ impl Link {
             incarnation: 0,
             highest_received: 0,
             leaderships_to_send: BTreeSet::new(),
+            quorum_delay: Duration::ZERO,
             latest_number: 0,
             unacked_messages: VecDeque::new(),
-            acked_at: now,
-            first_heard_at: now,
+            acked_through: None,
+            lagged_at: None,
+            latest_round_trip: Duration::ZERO,
             round_trip: Duration::ZERO,
             send_at: Some(now),
             reply_deadline: None,
@@ -151,14 +162,22 @@ impl Link {
         // messages, including any that were lost in a partition and never made the trip.
         let newest_acked = self.unacked_messages.drain(..acked_count).next_back();
         if let Some((_, sent_at)) = newest_acked {
-            if !self.is_reachable(now) {
-                // The peer is back, so send it everything that was withheld.
-                self.heartbeat_at = now;
-                self.schedule_request_by(now, now);
-            }
-            self.acked_at = now;
+            self.acked_through = Some(sent_at);
+            self.latest_round_trip = now - sent_at;
             let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
             self.round_trip = (self.round_trip * 7 + sample) / 8;
+        }
+    }
+
+    /// Probes the peer if an acknowledgement that was expected at `expected_at` is overdue.
+    pub fn probe_if_overdue(&mut self, expected_at: Instant, now: Instant) {
+        let has_just_asked = self
+            .unacked_messages
+            .back()
+            .is_some_and(|(_, sent_at)| now < *sent_at + PROBE_INTERVAL);
+        if now >= expected_at + PROBE_AFTER && !has_just_asked {
+            self.heartbeat_at = now;
+            self.schedule_request_by(now, now);
         }
     }
 
@@ -175,15 +194,12 @@ impl Link {
     /// Assigns the next number to an outgoing message that requests an acknowledgement, and records its send time.
     pub fn assign_message_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
-        let interval = if self.is_suspected(now) {
-            SUSPECT_HEARTBEAT_INTERVAL
-        } else {
-            HEARTBEAT_INTERVAL
-        };
-        self.heartbeat_at = now + interval;
-        if self.unacked_messages.len() < MAX_UNACKED_MESSAGES {
-            self.unacked_messages.push_back((self.latest_number, now));
+        self.heartbeat_at = now + HEARTBEAT_INTERVAL;
+        if self.unacked_messages.len() == MAX_UNACKED_MESSAGES {
+            // Keep the oldest message, which shows for how long the peer has been silent.
+            self.unacked_messages.remove(1);
         }
+        self.unacked_messages.push_back((self.latest_number, now));
         self.latest_number
     }
 
@@ -212,37 +228,41 @@ impl Link {
             .map_or(self.heartbeat_at, |at| at.min(self.heartbeat_at))
     }
 
-    /// Returns whether an acknowledgement is overdue.
+    /// Returns when the oldest unacknowledged message was sent.
+    pub fn waiting_since(&self) -> Option<Instant> {
+        self.unacked_messages.front().map(|(_, sent_at)| *sent_at)
+    }
+
+    /// Returns whether the peer has acknowledged a message that was sent after `time`.
+    pub fn has_acked_beyond(&self, time: Instant) -> bool {
+        self.acked_through > Some(time)
+    }
+
+    /// Returns whether the peer is taking much longer than usual to acknowledge a message.
     pub fn is_suspected(&self, now: Instant) -> bool {
-        let oldest_unacked = self.unacked_messages.front();
-        oldest_unacked
-            .is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
+        self.waiting_since()
+            .is_some_and(|since| now - since > SUSPECT_AFTER + 2 * self.round_trip)
     }
 
-    /// Returns the time of the last acknowledgement. If there has been none, returns the time at which the link was
-    /// created or reset.
-    pub fn acked_at(&self) -> Instant {
-        self.acked_at
+    /// Returns how long the peer takes to answer: the latest round trip, or the current wait if that is longer. A late
+    /// acknowledgement therefore does not make a peer look healthy.
+    pub fn delay(&self, now: Instant) -> Duration {
+        let wait = now - self.waiting_since().unwrap_or(now);
+        wait.max(self.latest_round_trip)
     }
 
-    /// Returns whether the peer has acknowledged a message within `UNREACHABLE_AFTER` and two round trips.
-    pub fn is_reachable(&self, now: Instant) -> bool {
-        self.unreachable_since(now).is_none()
+    /// Records that the peer lags.
+    pub fn note_lag(&mut self, now: Instant) {
+        self.lagged_at = Some(now);
     }
 
-    /// If the peer is unreachable, returns the time at which it timed out.
-    pub fn unreachable_since(&self, now: Instant) -> Option<Instant> {
-        let unreachable_at = self.acked_at + UNREACHABLE_AFTER + 2 * self.round_trip;
-        (unreachable_at < now).then_some(unreachable_at)
+    /// Returns whether the peer's current incarnation has not lagged recently.
+    pub fn is_steady(&self, now: Instant) -> bool {
+        self.lagged_at.is_none_or(|at| now >= at + STEADY_AFTER)
     }
 
     /// Returns the moving average of the round-trip time.
     pub fn round_trip(&self) -> Duration {
         self.round_trip
-    }
-
-    /// Returns the time at which this node first heard from the peer's current incarnation.
-    pub fn first_heard_at(&self) -> Instant {
-        self.first_heard_at
     }
 }

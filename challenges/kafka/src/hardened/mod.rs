@@ -18,11 +18,12 @@
 //! | restart | The node gets a new incarnation, and starts empty. | `begin_incarnation` in `leadership.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
 //! | | Each leader drops the old member, and lets the new one join. | `review_in_sync` in `broker/membership.rs` |
+//! | slow node | A peer lags if it is much slower than a quorum. | `review_peers` in `broker/detector.rs` |
 //! | takeover | An in-sync follower proposes itself as the leader. | `take_over` in `broker/membership.rs` |
 //! | | lin-kv accepts only one proposal for each version. | `propose` in `leadership.rs` |
 //! | fencing | Followers refuse the entries of a deposed leader. | `on_append_entries` in `broker/incoming.rs` |
 //! | | The deposed leader becomes a follower. | `adopt` in `shard/mod.rs` |
-//! | | Each follower replaces its tail with the new leader's. | `append_from_leader` in `shard/follower.rs` |
+//! | | Each follower truncates what the new leader lacks. | `append_from_leader` in `shard/follower.rs` |
 //!
 //! # Terms
 //!
@@ -41,6 +42,7 @@
 //! | in-sync replica | A member that must store each entry before it is committed. Only such a member can become leader. |
 //! | leadership record | The value in lin-kv that names a shard's leader and its in-sync replicas. |
 //! | version, epoch | The number of changes to a leadership record, and the number of changes of its leader. |
+//! | quorum delay | How long a quorum takes to answer a node. The node's *lag limit* is 600 ms plus twice that. |
 //! | proposal | A compare-and-set on a leadership record. A node *adopts* a record when it starts to act on it. |
 //!
 //! A node classifies each member by its acknowledgements:
@@ -48,9 +50,10 @@
 //! | term | meaning | consequence |
 //! |---|---|---|
 //! | suspected | An acknowledgement is 300 ms overdue. | Requests that need the member are held back. |
-//! | unreachable | It has acknowledged nothing for a second. | It is dropped or deposed, and is sent no entries. It may still have its data. |
+//! | lagging | It takes longer than the lag limit to answer. | It is dropped or deposed. It may still have its data. |
 //! | restarted | Its node has a later incarnation. | It is dropped or deposed, and its data is lost. |
-//! | alive | It is neither unreachable nor restarted. | It may lead, stay in sync, or join. |
+//! | prompt | It is neither lagging nor restarted. | It may lead, and be in sync if it has caught up. |
+//! | steady | It has not lagged for 5 s. | It may join a shard that could commit without it. |
 //!
 //! # Reading order
 //!
@@ -58,7 +61,7 @@
 //! 2. `journal` and `requests`: the entries of a shard, and the requests that are waiting to be committed;
 //! 3. `wire`: the format of messages between nodes;
 //! 4. `shard`: replication, on the leader and on the followers;
-//! 5. `link` and `retry`: batching, failure detection and retries;
+//! 5. `link` and `window`: batching, round trips and flow control;
 //! 6. `broker`: the state machine that combines one node's shards with its links to other nodes;
 //! 7. this file: the node's I/O.
 
@@ -68,10 +71,10 @@ pub(crate) mod leadership;
 pub(crate) mod link;
 pub(crate) mod placement;
 pub(crate) mod requests;
-pub(crate) mod retry;
 pub(crate) mod settings;
 pub(crate) mod shard;
 mod throttle;
+pub(crate) mod window;
 pub(crate) mod wire;
 
 use std::cell::{Cell, RefCell};

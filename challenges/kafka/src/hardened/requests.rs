@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::hardened::journal::Payload;
-use crate::hardened::retry::RetryTimer;
+use crate::hardened::window::Window;
 use crate::hardened::wire::ForwardedRequests;
 
 /// A request to append one entry to the journal. For a message, the result is its offset in the key's log.
@@ -31,13 +31,10 @@ pub struct Request {
 pub struct Requests {
     last_ticket: u64,
     held: VecDeque<Request>,
-    /// The requests in flight. Their sequence numbers are consecutive and end at `last_sequence_number`.
+    /// The requests in flight. Their sequence numbers are consecutive, and follow those of the answered requests.
     in_flight: VecDeque<Request>,
-    last_sequence_number: u64,
-    /// How many of the requests in flight have been sent to the current leader.
-    sent_count: usize,
-    /// The retransmission timer for requests that the leader has not answered.
-    pub retry: RetryTimer,
+    /// The stream of requests to the current leader. A request counts as acknowledged once it is committed.
+    pub window: Window,
 }
 
 impl Requests {
@@ -58,8 +55,8 @@ impl Requests {
     /// Removes a request if it is still held, and returns whether it was removed.
     pub fn withdraw(&mut self, ticket: u64) -> bool {
         self.held
-            .iter()
-            .position(|request| request.ticket == ticket)
+            .binary_search_by_key(&ticket, |request| request.ticket)
+            .ok()
             .and_then(|index| self.held.remove(index))
             .is_some()
     }
@@ -74,49 +71,38 @@ impl Requests {
         !self.held.is_empty()
     }
 
-    /// Assigns sequence numbers to all held requests, which puts them in flight.
-    pub fn release(&mut self) {
-        self.last_sequence_number += self.held.len() as u64;
+    /// Assigns sequence numbers to all held requests, which puts them in flight. Returns how many requests were in
+    /// flight before.
+    pub fn release(&mut self) -> usize {
+        let earlier_count = self.in_flight.len();
         self.in_flight.append(&mut self.held);
+        earlier_count
     }
 
-    /// Returns the requests in flight, each with its sequence number.
-    pub fn in_flight(&self) -> impl Iterator<Item = (u64, &Request)> {
-        (self.first_sequence_number()..).zip(&self.in_flight)
+    /// Returns the requests in flight after the first `skipped`, each with its sequence number.
+    pub fn in_flight(&self, skipped: usize) -> impl Iterator<Item = (u64, &Request)> {
+        (self.first_sequence_number() + skipped as u64..).zip(self.in_flight.range(skipped..))
     }
 
-    /// Returns the requests that have not yet been sent to the current leader, and marks them as sent. Returns `None`
-    /// if there are none.
-    pub fn take_unsent(&mut self) -> Option<ForwardedRequests> {
-        let unsent = self.in_flight.range(self.sent_count..);
-        let forwarded_requests = ForwardedRequests {
-            first: self.first_sequence_number() + self.sent_count as u64,
-            requests: unsent
+    /// Returns the next requests for the current leader, and marks them as sent. Returns `None` if there are none, or
+    /// if the window is full.
+    pub fn take_unsent(&mut self, now: Instant) -> Option<ForwardedRequests> {
+        let answered_count = self.window.acked();
+        let request_at = |position: usize| &self.in_flight[position - answered_count];
+        let size_at = |position| {
+            let request = request_at(position);
+            request.payload.size_with(&request.key)
+        };
+        let positions = self
+            .window
+            .fill(answered_count + self.in_flight.len(), size_at, now);
+        (!positions.is_empty()).then(|| ForwardedRequests {
+            first: positions.start as u64 + 1,
+            requests: positions
+                .map(request_at)
                 .map(|request| (request.key.clone(), request.payload.clone()))
                 .collect(),
-        };
-        self.sent_count = self.in_flight.len();
-        (!forwarded_requests.requests.is_empty()).then_some(forwarded_requests)
-    }
-
-    /// Marks all requests in flight as unsent, so that they are sent again. Call this when the leader changes.
-    pub fn rewind(&mut self) {
-        self.sent_count = 0;
-        self.retry = RetryTimer::default();
-    }
-
-    /// If the retransmission timer has fired, marks all requests in flight as unsent and returns `true`.
-    pub fn rewind_if_overdue(&mut self, now: Instant) -> bool {
-        let is_overdue = self.retry.take_fired(now);
-        if is_overdue {
-            self.sent_count = 0;
-        }
-        is_overdue
-    }
-
-    /// Returns whether the leader has yet to answer a request that was sent to it.
-    pub fn awaits_leader_reply(&self) -> bool {
-        self.sent_count > 0
+        })
     }
 
     /// Answers the request with the given sequence number. Its entry is committed, with `offset` as the result.
@@ -135,13 +121,13 @@ impl Requests {
             .in_flight
             .pop_front()
             .expect("only requests in flight are committed");
-        self.sent_count = self.sent_count.saturating_sub(1);
+        self.window.acknowledge(sequence_number as usize);
         // The client may have given up, in which case the channel is closed.
         let _ = request.reply.send(offset);
     }
 
     fn first_sequence_number(&self) -> u64 {
-        self.last_sequence_number + 1 - self.in_flight.len() as u64
+        self.window.acked() as u64 + 1
     }
 }
 
@@ -150,7 +136,7 @@ mod tests {
     use super::*;
 
     fn in_flight_numbers(requests: &Requests) -> Vec<u64> {
-        requests.in_flight().map(|(number, _)| number).collect()
+        requests.in_flight(0).map(|(number, _)| number).collect()
     }
 
     #[test]
@@ -185,14 +171,14 @@ mod tests {
         requests.hold("a".into(), Payload::Msg(2.into()));
         requests.release();
         let take_unsent_range = |requests: &mut Requests| {
-            let forwarded_requests = requests.take_unsent()?;
+            let forwarded_requests = requests.take_unsent(Instant::now())?;
             Some((forwarded_requests.first, forwarded_requests.requests.len()))
         };
         assert_eq!(take_unsent_range(&mut requests), Some((1, 2)));
         assert_eq!(take_unsent_range(&mut requests), None);
         requests.resolve(1, 0);
         assert_eq!(offset_receiver.try_recv(), Ok(0));
-        requests.rewind();
+        requests.window.rewind();
         assert_eq!(take_unsent_range(&mut requests), Some((2, 1)));
     }
 

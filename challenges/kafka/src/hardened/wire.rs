@@ -34,6 +34,9 @@ pub struct Batch {
     /// How soon the receiver should reply, in microseconds. It is set only if a client is waiting for the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_within_us: Option<u64>,
+    /// How long a quorum takes to answer the sender, in milliseconds. It is omitted if it is below every lag limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quorum_delay_ms: Option<u64>,
     /// Leadership records that the receiver might not have yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaderships: ByShard<Leadership>,
@@ -116,9 +119,6 @@ pub struct Ack {
     pub position: usize,
     /// The follower's high-water mark.
     pub committed: usize,
-    /// Whether the leader must resend its entries, starting at `position`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub resend: bool,
 }
 
 /// Client requests that a node forwards to the shard's leader.

@@ -7,7 +7,6 @@ use tokio::time::Instant;
 use super::Broker;
 use crate::hardened::journal::Entry;
 use crate::hardened::leadership::Member;
-use crate::hardened::link::BACKGROUND_SEND_DELAY;
 use crate::hardened::shard::{Progress, Role};
 use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
@@ -29,6 +28,7 @@ impl Broker {
         }
         // `batch.number` is the message's sequence number, and `batch.received` acknowledges this node's messages.
         self.links[node].on_message(batch.number, batch.received, now);
+        self.links[node].quorum_delay = Duration::from_millis(batch.quorum_delay_ms.unwrap_or(0));
         for (shard, leadership) in batch.leaderships {
             self.adopt(shard, leadership, now);
         }
@@ -45,6 +45,7 @@ impl Broker {
         if batch.reply_within_us.is_some() {
             self.links[node].reply_within(reply_budget, now);
         }
+        self.retransmit_lost_data(node, now);
         for shard in 0..self.shards.len() {
             self.release_held_requests(shard, now);
         }
@@ -90,40 +91,23 @@ impl Broker {
             self.links[node].schedule_send_by(now);
             return;
         }
-        let is_from_current_leader =
-            append.epoch == leadership.epoch && leadership.leader == sender;
-        // The fence starts when this node proposes a takeover, because lin-kv may already have accepted it.
-        if !is_from_current_leader || shard.is_taking_over(self.me) {
+        if append.epoch != leadership.epoch || leadership.leader != sender {
             return;
         }
         for entry in &append.entries {
             self.recent_keys.touch(&entry.key, shard_index);
         }
         let committed_entries = shard.append_from_leader(append, self.me, self.min_in_sync);
-        if let Role::Follower(follower) = &shard.role {
-            let delay = if follower.needs_resend {
-                Duration::ZERO
-            } else {
-                BACKGROUND_SEND_DELAY
-            };
-            self.links[node].schedule_send_by(now + delay);
-        }
         self.reply_to_clients(shard_index, &committed_entries, now);
     }
 
     /// On the leader, records a follower's acknowledgement.
     fn on_ack(&mut self, node: usize, shard_index: usize, ack: &Ack, now: Instant) {
         let shard = &mut self.shards[shard_index];
-        let made_progress = shard.record_ack(node, ack);
         match (&mut shard.role, &shard.leadership) {
-            (Role::Leader(leader), Some(leadership)) => {
-                let round_trip = self.links[node].round_trip();
-                leader.update_retry(node, leadership.version, made_progress, round_trip, now);
-                if ack.resend {
+            (Role::Leader(leader), Some(leadership)) if ack.epoch == leadership.epoch => {
+                if leader.record_ack(node, ack, &shard.journal) {
                     self.links[node].schedule_request_by(now, now);
-                } else if leader.progress[node].sent < shard.journal.len() {
-                    // Schedule the next batch of entries for a node that is catching up.
-                    self.links[node].schedule_send_by(now + BACKGROUND_SEND_DELAY);
                 }
                 self.raise_high_water_mark(shard_index, now);
             }
@@ -182,6 +166,9 @@ impl Broker {
 
     /// Returns a `Member`, which pairs `node` with its latest known incarnation.
     pub(super) fn member(&self, node: usize) -> Member {
+        if node == self.me.node {
+            return self.me;
+        }
         Member {
             node,
             incarnation: self.links[node].incarnation,

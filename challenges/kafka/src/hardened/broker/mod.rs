@@ -6,10 +6,12 @@
 //! - this file: startup, timers, and the code that appends and commits journal entries;
 //! - [`clients`]: client requests;
 //! - [`incoming`] and [`outgoing`]: messages from and to other nodes, including restarts and fencing;
+//! - [`detector`]: which peers are too slow or have failed;
 //! - [`membership`]: takeovers, and changes to the in-sync replicas;
 //! - [`state`]: the broker's log lines and displayed state.
 
 mod clients;
+mod detector;
 mod incoming;
 mod membership;
 mod outgoing;
@@ -29,7 +31,7 @@ use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
 use crate::hardened::shard::{Role, Shard};
 
-/// The interval at which a node reviews each leadership record for failed members.
+/// The interval at which a node looks for overdue acknowledgements and failed members.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of a broker.
@@ -42,8 +44,10 @@ pub struct Broker {
     /// A shard commits nothing while fewer replicas than this are in sync, including the leader.
     min_in_sync: usize,
     shards: Vec<Shard>,
-    /// The state of the link to each peer, by node index. The entry for this node is unused.
+    /// The state of the link to each peer, by node index. The entry for this node carries no messages.
     links: Vec<Link>,
+    /// How long a quorum took to answer this node, as of the last review.
+    quorum_delay: Duration,
     proposals: VecDeque<Proposal>,
     review_at: Instant,
     /// Whether this node has restarted, and has not yet logged that it is back in sync.
@@ -67,6 +71,7 @@ impl Broker {
             min_in_sync: settings.default_min_in_sync(node_count),
             shards: (0..node_count).map(|_| Shard::new()).collect(),
             links: Vec::new(),
+            quorum_delay: Duration::ZERO,
             proposals: VecDeque::new(),
             review_at: Instant::now(),
             is_recovering: false,
@@ -112,31 +117,31 @@ impl Broker {
     /// Handles all timers that have fired. To get the resulting messages, call
     /// [`take_due_batches`](Self::take_due_batches).
     pub fn handle_timers(&mut self, now: Instant) {
-        for node in 0..self.links.len() {
-            if node != self.me.node {
-                self.retransmit_if_overdue(node, now);
-            }
+        if now < self.review_at {
+            return;
         }
-        if self.review_at <= now {
-            self.review_at = now + REVIEW_INTERVAL;
-            for shard in 0..self.shards.len() {
-                self.review_leadership(shard, now);
-                self.release_held_requests(shard, now);
-            }
+        self.review_at = now + REVIEW_INTERVAL;
+        self.review_peers(now);
+        for node in 0..self.links.len() {
+            self.retransmit_lost_data(node, now);
+        }
+        for shard in 0..self.shards.len() {
+            self.review_leadership(shard, now);
+            self.release_held_requests(shard, now);
+        }
+        if self.is_recovering && self.is_back_in_sync() {
+            self.is_recovering = false;
+            self.events.push(Event::BackInSync);
         }
     }
 
     /// Returns the deadline of the next timer.
     pub fn wake_at(&self) -> Instant {
-        let link_deadlines = self
-            .links
+        self.links
             .iter()
             .enumerate()
             .filter(|(node, _)| *node != self.me.node)
-            .map(|(_, link)| link.wake_at());
-        let retry_deadlines = self.shards.iter().flat_map(Shard::retry_deadlines);
-        link_deadlines
-            .chain(retry_deadlines)
+            .map(|(_, link)| link.wake_at())
             .fold(self.review_at, Instant::min)
     }
 
@@ -165,12 +170,12 @@ impl Broker {
             return;
         }
         let shard = &mut self.shards[shard_index];
-        shard.requests.release();
+        let earlier_count = shard.requests.release();
         // `settings.budget` is the maximum delay that batching may add to a request.
         match shard.remote_leader() {
             Some(leader) => self.links[leader.node].request_within(self.settings.budget, now),
             None => {
-                self.append_local_requests(shard_index);
+                self.append_local_requests(shard_index, earlier_count);
                 for member in self.other_required_members(shard_index) {
                     self.links[member.node].request_within(self.settings.budget, now);
                 }
@@ -180,13 +185,12 @@ impl Broker {
     }
 
     /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, the leader
-    /// must be alive and not suspected. If this node is the leader, the same applies to every replica that has to
+    /// must be neither restarted nor suspected. If this node is the leader, the same applies to every replica that has to
     /// store the requests, and enough replicas must be in sync.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
         let is_unsuspected = |member: Member| {
-            member == self.me
-                || self.is_alive(member, now) && !self.links[member.node].is_suspected(now)
+            !self.has_restarted(member) && !self.links[member.node].is_suspected(now)
         };
         match (&shard.leadership, &shard.role) {
             (None, _) => false,
@@ -200,13 +204,13 @@ impl Broker {
         }
     }
 
-    /// On the leader, appends the requests of this node's own clients to the journal. Skips any request that the
-    /// journal already contains.
-    fn append_local_requests(&mut self, shard_index: usize) {
+    /// On the leader, appends the requests of this node's own clients to the journal. Skips the first `skipped`
+    /// requests in flight, and any that the journal already contains.
+    fn append_local_requests(&mut self, shard_index: usize, skipped: usize) {
         let Shard {
             requests, journal, ..
         } = &mut self.shards[shard_index];
-        for (number, request) in requests.in_flight() {
+        for (number, request) in requests.in_flight(skipped) {
             self.recent_keys.touch(&request.key, shard_index);
             journal.append_next(Entry {
                 key: request.key.clone(),
@@ -265,19 +269,18 @@ impl Broker {
         now: Instant,
     ) {
         let shard = &mut self.shards[shard_index];
-        let leader = shard.remote_leader().map(|leader| leader.node);
-        let round_trip = leader.map_or(Duration::ZERO, |leader| self.links[leader].round_trip());
-        let requests = &mut shard.requests;
+        let was_full = shard.requests.window.is_full();
         for entry in committed_entries
             .iter()
             .filter(|entry| entry.origin == self.me)
         {
-            requests.resolve(entry.number, entry.offset);
-            let is_awaiting_reply = requests.awaits_leader_reply();
-            let made_progress = true;
-            requests
-                .retry
-                .update(is_awaiting_reply, made_progress, round_trip, now);
+            shard.requests.resolve(entry.number, entry.offset);
+        }
+        if was_full
+            && !shard.requests.window.is_full()
+            && let Some(leader) = shard.remote_leader()
+        {
+            self.links[leader.node].schedule_request_by(now, now);
         }
     }
 

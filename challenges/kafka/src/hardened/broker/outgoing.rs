@@ -1,12 +1,18 @@
 //! Builds and schedules batches to other nodes.
 
+use std::time::Duration;
+
 use tokio::time::Instant;
 
 use super::Broker;
-use crate::hardened::leadership::Member;
+use super::detector::MIN_LAG_LIMIT;
 use crate::hardened::link::Link;
 use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
+
+/// How long a leader may take to commit a forwarded request, apart from its round trip to the followers. With less, a
+/// busy leader would get many requests twice. With more, a lost request would wait longer.
+const COMMIT_ALLOWANCE: Duration = Duration::from_millis(100);
 
 impl Broker {
     /// Returns the batches that are due, each paired with the index of its destination node.
@@ -28,6 +34,8 @@ impl Broker {
             incarnation: self.me.incarnation,
             to_incarnation: link.incarnation,
             received: link.highest_received,
+            quorum_delay_ms: (self.quorum_delay > MIN_LAG_LIMIT)
+                .then_some(self.quorum_delay.as_millis() as u64),
             ..Batch::default()
         };
         // Send the leadership records that may be out of date on `node`.
@@ -38,7 +46,7 @@ impl Broker {
                 .extend(record.map(|record| (shard_index, record)));
         }
         for (shard_index, shard) in self.shards.iter_mut().enumerate() {
-            shard.add_pending_data(self.me, shard_index, node, link, &mut batch, now);
+            shard.add_pending_data(shard_index, node, link, &mut batch, now);
         }
         let wants_ack = !batch.appended.is_empty()
             || !batch.forwarded.is_empty()
@@ -56,22 +64,33 @@ impl Broker {
         Some(batch)
     }
 
-    /// Schedules a retransmission to `node` if an acknowledgement from that node is overdue.
-    pub(super) fn retransmit_if_overdue(&mut self, node: usize, now: Instant) {
+    /// Retransmits the entries and requests that were lost on their way to `node`.
+    ///
+    /// Data is lost if the peer has not acknowledged it, but has acknowledged a batch that was sent a round trip later.
+    /// Silence only causes probes, so copies never pile up in front of a peer that is paused, slow or cut off.
+    pub(super) fn retransmit_lost_data(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
-        let mut is_overdue = false;
-        for shard in &mut self.shards {
-            is_overdue |= match (&mut shard.role, &shard.leadership) {
-                (Role::Leader(leader), _) => leader.rewind_if_overdue(node, now),
-                (Role::Follower(_), Some(record)) if record.leader.node == node => {
-                    shard.requests.rewind_if_overdue(now)
-                }
-                _ => false,
-            };
+        if let Some(since) = link.waiting_since() {
+            link.probe_if_overdue(since + link.round_trip(), now);
         }
-        if is_overdue {
-            // Send a batch now, and ask the peer to reply immediately.
-            link.schedule_request_by(now, now);
+        for shard in &mut self.shards {
+            let (window, allowance) = match (&mut shard.role, &shard.leadership) {
+                (Role::Leader(leader), _) => (&mut leader.progress[node].window, Duration::ZERO),
+                (Role::Follower(_), Some(record)) if record.leader.node == node => {
+                    (&mut shard.requests.window, COMMIT_ALLOWANCE)
+                }
+                _ => continue,
+            };
+            let Some(since) = window.waiting_since() else {
+                continue;
+            };
+            let expected_at = since + link.round_trip() + allowance;
+            if link.has_acked_beyond(expected_at) {
+                window.rewind();
+                link.schedule_request_by(now, now);
+            } else {
+                link.probe_if_overdue(expected_at, now);
+            }
         }
     }
 }
@@ -81,45 +100,28 @@ impl Shard {
     /// follower acknowledges those entries, and forwards client requests to its leader.
     fn add_pending_data(
         &mut self,
-        me: Member,
         shard_index: usize,
         node: usize,
-        link: &Link,
+        link: &mut Link,
         batch: &mut Batch,
         now: Instant,
     ) {
-        let round_trip = link.round_trip();
-        let is_taking_over = self.is_taking_over(me);
         let Some(leadership) = &self.leadership else {
             return;
         };
         match &mut self.role {
             Role::Leader(leader) => {
-                if leader.add_unsent_data(
-                    shard_index,
-                    node,
-                    link.is_reachable(now),
-                    leadership,
-                    &self.journal,
-                    batch,
-                ) {
-                    let made_progress = false;
-                    leader.update_retry(node, leadership.version, made_progress, round_trip, now);
+                if leader.add_unsent_data(shard_index, node, leadership, &self.journal, batch, now)
+                {
+                    link.schedule_request_by(now, now);
                 }
             }
             Role::Follower(follower) if leadership.leader.node == node => {
-                let ack = follower.take_ack(leadership, &self.journal);
-                // A follower that has proposed itself as the new leader fences the old one by withholding this.
-                if !is_taking_over && let Some(ack) = ack {
+                if let Some(ack) = follower.take_ack(leadership, &self.journal) {
                     batch.acks.push((shard_index, ack));
                 }
-                if let Some(forwarded_requests) = self.requests.take_unsent() {
+                if let Some(forwarded_requests) = self.requests.take_unsent(now) {
                     batch.forwarded.push((shard_index, forwarded_requests));
-                    let has_unacked = true;
-                    let made_progress = false;
-                    self.requests
-                        .retry
-                        .update(has_unacked, made_progress, round_trip, now);
                 }
             }
             Role::Follower(_) => {}

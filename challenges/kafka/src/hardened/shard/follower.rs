@@ -1,8 +1,9 @@
 //! The follower role: appends the leader's entries and acknowledges them.
 //!
-//! Within an epoch, a follower only appends. After a takeover, its *tail* (the entries above its high-water mark) may
-//! differ from the new leader's, so it replaces that tail once. A deposed leader is a follower too, and this is how it
-//! discards the entries that it could not commit.
+//! After a takeover, a follower's *tail* (the entries above its high-water mark) may differ from the new leader's. The
+//! follower keeps the entries that match, because the old leader may have committed them without saying so, and
+//! truncates the rest. A deposed leader is a follower too, and this is how it discards the entries that it could not
+//! commit.
 //!
 //! ```text
 //!                 committed │ tail
@@ -10,36 +11,52 @@
 //! new leader      a b       │ c d     took over with a b c, so the epoch start is 3
 //! ```
 
+use std::collections::BTreeMap;
+
+use tokio::time::Instant;
+
 use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::wire::{Ack, AppendEntries};
 
-/// The state of a follower.
+/// The state of a follower in one epoch.
 #[derive(Debug, Default)]
 pub struct Follower {
-    /// Whether this follower has replaced its tail in this epoch, which makes its journal a prefix of the leader's.
-    /// Until then, it acknowledges only the entries below its high-water mark.
-    pub has_replaced_tail: bool,
+    /// How many entries of the journal are known to match the leader's.
+    matched: usize,
+    /// The batches that have overtaken an earlier one, by their start and end positions.
+    early_batches: BTreeMap<(usize, usize), AppendEntries>,
     /// Whether the leader has sent a batch since this follower's last acknowledgement.
-    pub owes_ack: bool,
-    /// Whether the next acknowledgement must ask the leader to resend everything after the acknowledged entries.
-    pub needs_resend: bool,
+    owes_ack: bool,
+    /// The latest version of the record under which this follower had all committed entries while no node was joining.
+    pub settled_version: Option<u64>,
+    /// Since when this follower has been waiting to act on a failed leader.
+    pub leader_failed_at: Option<Instant>,
 }
 
 impl Follower {
+    /// Creates the follower state for a new epoch, in which only committed entries are sure to match.
+    pub fn new(journal: &Journal) -> Self {
+        Self {
+            matched: journal.high_water_mark(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns a batch that leaves no gap after the matched entries, if there is one.
+    fn take_next_batch(&mut self) -> Option<AppendEntries> {
+        let first = self.early_batches.first_entry()?;
+        (first.get().from <= self.matched).then(|| first.remove())
+    }
+
     /// Returns the pending acknowledgement for the leader, if there is one.
     pub fn take_ack(&mut self, leadership: &Leadership, journal: &Journal) -> Option<Ack> {
         std::mem::take(&mut self.owes_ack).then(|| Ack {
             version: leadership.version,
             epoch: leadership.epoch,
-            position: if self.has_replaced_tail {
-                journal.len()
-            } else {
-                journal.high_water_mark()
-            },
+            position: self.matched,
             committed: journal.high_water_mark(),
-            resend: std::mem::take(&mut self.needs_resend),
         })
     }
 }
@@ -59,37 +76,29 @@ impl Shard {
         };
         let journal = &mut self.journal;
         follower.owes_ack = true;
+        follower
+            .early_batches
+            .insert((append.from, append.end_position()), append);
 
-        if !follower.has_replaced_tail
-            && can_replace_tail(&append, journal, leadership.is_in_sync(me))
-        {
-            journal.truncate_tail();
-            follower.has_replaced_tail = true;
+        let mut high_water_mark = 0;
+        while let Some(append) = follower.take_next_batch() {
+            high_water_mark =
+                high_water_mark.max(high_water_mark_after(&append, leadership, me, min_in_sync));
+            let duplicate_count = follower.matched - append.from;
+            for entry in append.entries.into_iter().skip(duplicate_count) {
+                journal.store(follower.matched, entry);
+                follower.matched += 1;
+            }
+            // Everything that earlier leaders have committed is below the epoch start.
+            if follower.matched >= append.base {
+                journal.truncate(follower.matched);
+            }
+            if follower.matched >= append.committed && !append.joining {
+                follower.settled_version = follower.settled_version.max(Some(append.version));
+            }
         }
-        let leaves_gap = append.from > journal.len();
-        if !follower.has_replaced_tail || leaves_gap {
-            follower.needs_resend = true;
-            return Vec::new();
-        }
-
-        let high_water_mark = high_water_mark_after(&append, leadership, me, min_in_sync);
-        let duplicate_count = journal.len() - append.from;
-        for entry in append.entries.into_iter().skip(duplicate_count) {
-            journal.append(entry);
-        }
-        journal.commit_up_to(high_water_mark)
+        journal.commit_up_to(high_water_mark.min(follower.matched))
     }
-}
-
-/// Returns whether a follower may truncate its tail, and store the entries of `append` instead.
-///
-/// The old leader may have committed part of the tail without saying so. An in-sync follower must never be without
-/// those entries, because it may be the next to take over. The new leader has all of them below the epoch start, so the
-/// batch must reach that far.
-fn can_replace_tail(append: &AppendEntries, journal: &Journal, is_in_sync: bool) -> bool {
-    let follows_committed_entries = append.from <= journal.high_water_mark();
-    let reaches_epoch_start = append.end_position() >= append.base;
-    follows_committed_entries && (reaches_epoch_start || !is_in_sync)
 }
 
 /// Returns how many entries are known to be committed once the follower `me` has stored `append`.
@@ -145,7 +154,7 @@ mod tests {
             in_sync: vec![LEADER, FOLLOWER],
         };
         // The cluster has three nodes.
-        shard.adopt(leadership, FOLLOWER, 3);
+        shard.adopt(leadership, FOLLOWER, 3, Instant::now());
         shard
     }
 
@@ -167,6 +176,53 @@ mod tests {
             committed: 0,
             joining,
         }
+    }
+
+    /// Creates a follower with a tail of four entries from the previous epoch.
+    fn follower_with_old_tail() -> Shard {
+        let mut shard = sole_in_sync_follower();
+        shard.append_from_leader(batch(0, 4, true), FOLLOWER, 2);
+        shard.role = Role::Follower(Follower::new(&shard.journal));
+        shard
+    }
+
+    #[test]
+    fn matching_tail_is_kept_but_not_committed_until_batches_reach_the_epoch_start() {
+        let mut shard = follower_with_old_tail();
+        for (from, end, len) in [(0, 1, 4), (1, 3, 3)] {
+            let append = AppendEntries {
+                base: 3,
+                committed: 3,
+                ..batch(from, end, true)
+            };
+            shard.append_from_leader(append, FOLLOWER, 2);
+            assert_eq!(
+                (shard.journal.len(), shard.journal.high_water_mark()),
+                (len, end)
+            );
+        }
+    }
+
+    #[test]
+    fn tail_is_truncated_at_the_first_difference() {
+        let mut shard = follower_with_old_tail();
+        let mut append = AppendEntries {
+            base: 4,
+            ..batch(0, 2, true)
+        };
+        append.entries[1].origin = FOLLOWER;
+        let entries = append.entries.clone();
+        shard.append_from_leader(append, FOLLOWER, 2);
+        assert_eq!(shard.journal.tail(), entries);
+    }
+
+    #[test]
+    fn early_batch_is_stored_once_the_gap_is_filled() {
+        let mut shard = sole_in_sync_follower();
+        shard.append_from_leader(batch(1, 3, false), FOLLOWER, 2);
+        assert_eq!(shard.journal.len(), 0);
+        shard.append_from_leader(batch(0, 1, false), FOLLOWER, 2);
+        assert_eq!(shard.journal.high_water_mark(), 3);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The leader role: tracks each follower's progress, and raises the high-water mark.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -8,17 +8,20 @@ use tokio::time::Instant;
 use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
-use crate::hardened::retry::RetryTimer;
+use crate::hardened::window::Window;
 use crate::hardened::wire::{Ack, AppendEntries, Batch};
-
-/// The maximum number of entries that one batch carries to a node that is not in sync.
-const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 
 /// The state of a leader.
 #[derive(Debug)]
 pub struct Leader {
     /// The length of the journal when this leader took over.
-    pub epoch_start: usize,
+    epoch_start: usize,
+    /// When this leader took over.
+    pub took_over_at: Instant,
+    /// The length that the journal had one lag limit ago, or at the takeover if that is later.
+    due_len: usize,
+    /// The lengths that the journal has had since then, oldest first.
+    recent_lens: VecDeque<(Instant, usize)>,
     /// The replication progress of each node, by node index. The element at the leader's own index is unused.
     pub progress: Vec<Progress>,
     /// The members that are joining the in-sync replicas. Each value is the journal length that the member must reach
@@ -29,130 +32,115 @@ pub struct Leader {
 /// A follower's replication progress in this epoch.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
-    /// Number of entries that the follower has acknowledged.
-    pub acked: usize,
-    /// Number of entries that were sent.
-    pub sent: usize,
-    /// Number of entries that the follower is assumed to have at the start of the epoch. Retransmissions skip these
-    /// entries. The follower's first acknowledgement replaces this assumption, and resets the field to 0.
-    pub assumed_len: usize,
+    /// The stream of entries to the follower.
+    pub window: Window,
     /// The highest high-water mark that the follower has acknowledged.
-    pub committed_acked: usize,
-    /// The highest high-water mark that was sent to the follower.
-    pub committed_sent: usize,
+    committed_acked: usize,
     /// The version of the leadership record that the follower has acknowledged, or `None` before its first
     /// acknowledgement.
-    pub acked_version: Option<u64>,
-    /// The retransmission timer for unacknowledged data.
-    pub retry: RetryTimer,
+    acked_version: Option<u64>,
+}
+
+impl Progress {
+    /// Returns whether entries may be sent. Unless nothing is committed yet, the follower must first say where to start.
+    fn accepts_entries(&self, journal: &Journal) -> bool {
+        let knows_start = self.acked_version.is_some() || journal.high_water_mark() == 0;
+        knows_start && !self.window.is_full()
+    }
 }
 
 impl Leader {
     /// Creates the leader state for a new epoch.
-    pub fn new(journal: &Journal, node_count: usize) -> Self {
-        let committed = journal.high_water_mark();
-        // Do not send the committed entries, because the in-sync replicas already have them. Any other node that lacks
-        // them will request a resend.
-        let progress = Progress {
-            sent: committed,
-            assumed_len: committed,
-            ..Progress::default()
-        };
+    pub fn new(journal: &Journal, node_count: usize, now: Instant) -> Self {
         Self {
             epoch_start: journal.len(),
-            progress: vec![progress; node_count],
+            took_over_at: now,
+            due_len: journal.len(),
+            recent_lens: VecDeque::new(),
+            progress: vec![Progress::default(); node_count],
             joining: BTreeMap::new(),
         }
     }
 
-    /// Returns whether the leader is waiting for an acknowledgement from `follower`. `version` is the current version
-    /// of the leadership record.
-    pub fn awaits_ack(&self, follower: usize, version: u64) -> bool {
-        let progress = &self.progress[follower];
-        progress.acked < progress.sent
-            || progress.committed_acked < progress.committed_sent
-            || progress.acked_version < Some(version)
-    }
-
-    /// Returns whether `follower` has answered in this epoch, and lags by so little that commits may wait for it. Under
-    /// load, a node outside the in-sync set always lags a little, so this allows for one batch.
-    pub fn is_close(&self, follower: usize, high_water_mark: usize) -> bool {
-        let progress = &self.progress[follower];
-        progress.acked_version.is_some() && progress.acked + MAX_CATCH_UP_ENTRIES >= high_water_mark
-    }
-
-    /// Marks a follower's unacknowledged data as unsent if the retransmission timer has fired. Returns whether the
-    /// timer has fired.
-    pub fn rewind_if_overdue(&mut self, follower: usize, now: Instant) -> bool {
-        let progress = &mut self.progress[follower];
-        if !progress.retry.take_fired(now) {
-            return false;
+    /// Records the journal's current length, which followers must reach within `lag_limit`.
+    pub fn track_len(&mut self, len: usize, lag_limit: Duration, now: Instant) {
+        if self.recent_lens.back().is_none_or(|(_, last)| *last < len) {
+            self.recent_lens.push_back((now, len));
         }
-        progress.sent = progress.acked.max(progress.assumed_len);
-        progress.committed_sent = progress.committed_acked;
-        true
+        let due_count = self
+            .recent_lens
+            .partition_point(|(at, _)| *at + lag_limit < now);
+        if let Some((_, len)) = self.recent_lens.drain(..due_count).next_back() {
+            self.due_len = len;
+        }
     }
 
-    /// Adds to `batch` the data that has not yet been sent to the follower `node`. Returns whether anything was added.
+    /// Returns whether `follower` has acknowledged, in this epoch, every entry that is older than the lag limit.
+    pub fn has_caught_up(&self, follower: usize) -> bool {
+        let progress = &self.progress[follower];
+        progress.acked_version.is_some() && progress.window.acked() >= self.due_len
+    }
+
+    /// Returns whether `member` is joining, and has every entry that may have been committed without it.
+    pub fn is_ready_to_join(&self, member: Member) -> bool {
+        let acked = self.progress[member.node].window.acked();
+        self.joining.get(&member).is_some_and(|len| acked >= *len)
+    }
+
+    /// Adds to `batch` the next entries for the follower `node`. The record and the high-water mark are small, so every
+    /// batch carries them until they are acknowledged.
     ///
-    /// An unreachable follower gets no entries, because every retry would repeat its whole backlog. It still gets an
-    /// empty append, so its first acknowledgement says where to resume.
+    /// Returns whether the entries have filled the window, which makes their acknowledgement urgent.
     pub fn add_unsent_data(
         &mut self,
         shard_index: usize,
         node: usize,
-        is_reachable: bool,
         leadership: &Leadership,
         journal: &Journal,
         batch: &mut Batch,
+        now: Instant,
     ) -> bool {
         let progress = &mut self.progress[node];
-        let len = journal.len();
+        let size_at = |position| {
+            let entry = journal.entry(position);
+            entry.payload.size_with(&entry.key)
+        };
+        let end = if progress.accepts_entries(journal) {
+            journal.len()
+        } else {
+            0
+        };
+        let positions = progress.window.fill(end, size_at, now);
+        let has_entries = !positions.is_empty();
         let committed = journal.high_water_mark();
         let knows_version = progress.acked_version >= Some(leadership.version);
-        if progress.sent == len && progress.committed_sent == committed && knows_version {
+        if !has_entries && progress.committed_acked >= committed && knows_version {
             return false;
         }
         if !knows_version {
             batch.leaderships.push((shard_index, leadership.clone()));
         }
-        let is_in_sync = leadership.in_sync.iter().any(|member| member.node == node);
-        let limit = if !is_reachable {
-            0
-        } else if is_in_sync {
-            usize::MAX
-        } else {
-            MAX_CATCH_UP_ENTRIES
-        };
-        let from = progress.sent;
-        let end = len.min(progress.sent.saturating_add(limit));
         let append = AppendEntries {
             version: leadership.version,
             epoch: leadership.epoch,
             base: self.epoch_start,
-            from,
-            entries: journal.entries(from..end).to_vec(),
+            from: positions.start,
+            entries: journal.entries(positions).to_vec(),
             committed,
             joining: !self.joining.is_empty(),
         };
         batch.appended.push((shard_index, append));
-        progress.sent = end;
-        progress.committed_sent = committed;
-        true
+        has_entries && progress.window.is_full()
     }
 
-    /// Starts or stops the retransmission timer for a follower.
-    pub fn update_retry(
-        &mut self,
-        follower: usize,
-        version: u64,
-        made_progress: bool,
-        round_trip: Duration,
-        now: Instant,
-    ) {
-        let has_unacked = self.awaits_ack(follower, version);
-        let retry = &mut self.progress[follower].retry;
-        retry.update(has_unacked, made_progress, round_trip, now);
+    /// Records an acknowledgement of this epoch. Returns whether entries have been waiting for it.
+    pub fn record_ack(&mut self, follower: usize, ack: &Ack, journal: &Journal) -> bool {
+        let progress = &mut self.progress[follower];
+        let was_blocked = !progress.accepts_entries(journal);
+        progress.window.acknowledge(ack.position);
+        progress.committed_acked = progress.committed_acked.max(ack.committed);
+        progress.acked_version = progress.acked_version.max(Some(ack.version));
+        was_blocked && progress.accepts_entries(journal) && progress.window.next() < journal.len()
     }
 }
 
@@ -195,7 +183,9 @@ impl Shard {
         }
         let replicated_len = |member: Member| match leader.progress.get(member.node) {
             _ if member == me => self.journal.len(),
-            Some(progress) if incarnation_of(member.node) == member.incarnation => progress.acked,
+            Some(progress) if incarnation_of(member.node) == member.incarnation => {
+                progress.window.acked()
+            }
             // The member's node has restarted, and has therefore lost its entries.
             _ => 0,
         };
@@ -206,34 +196,6 @@ impl Shard {
             .unwrap_or(0);
         self.journal.commit_up_to(high_water_mark)
     }
-
-    /// On the leader, records an acknowledgement. Returns whether the follower made progress.
-    pub fn record_ack(&mut self, follower: usize, ack: &Ack) -> bool {
-        let epoch = self
-            .leadership
-            .as_ref()
-            .map(|current_record| current_record.epoch);
-        let Role::Leader(leader) = &mut self.role else {
-            return false;
-        };
-        if Some(ack.epoch) != epoch {
-            return false;
-        }
-        let progress = &mut leader.progress[follower];
-        let made_progress = ack.position > progress.acked
-            || ack.committed > progress.committed_acked
-            || Some(ack.version) > progress.acked_version;
-        progress.assumed_len = 0;
-        progress.acked = progress.acked.max(ack.position);
-        progress.committed_acked = progress.committed_acked.max(ack.committed);
-        progress.acked_version = progress.acked_version.max(Some(ack.version));
-        progress.sent = if ack.resend {
-            progress.acked
-        } else {
-            progress.sent.max(progress.acked)
-        };
-        made_progress
-    }
 }
 
 #[cfg(test)]
@@ -242,30 +204,37 @@ mod tests {
 
     /// Creates a leader with an empty journal. Follower 1 has acknowledged version 0 of the leadership record.
     fn idle_leader() -> Leader {
-        let mut leader = Leader::new(&Journal::default(), 2);
+        let mut leader = Leader::new(&Journal::default(), 2, Instant::now());
         leader.progress[1].acked_version = Some(0);
         leader
     }
 
     #[test]
-    fn leader_awaits_each_kind_of_acknowledgement_separately() {
-        assert!(!idle_leader().awaits_ack(1, 0));
-        assert!(idle_leader().awaits_ack(1, 1), "a newer record");
-
+    fn follower_has_caught_up_unless_it_lacks_an_entry_older_than_the_limit() {
         let mut leader = idle_leader();
-        leader.progress[1].sent = 1;
-        assert!(leader.awaits_ack(1, 0), "an entry");
-
-        let mut leader = idle_leader();
-        leader.progress[1].committed_sent = 1;
-        assert!(leader.awaits_ack(1, 0), "a commit");
+        let start = leader.took_over_at;
+        let limit = Duration::from_secs(1);
+        leader.track_len(5, limit, start);
+        assert!(leader.has_caught_up(1));
+        leader.track_len(9, limit, start + 2 * limit);
+        assert!(!leader.has_caught_up(1));
+        leader.progress[1].window.acknowledge(5);
+        assert!(leader.has_caught_up(1));
     }
 
     #[test]
     fn caught_up_follower_is_sent_only_newer_leadership_records() {
         let mut batch = Batch::default();
         let mut add_unsent = |record| {
-            idle_leader().add_unsent_data(0, 1, true, record, &Journal::default(), &mut batch)
+            idle_leader().add_unsent_data(
+                0,
+                1,
+                record,
+                &Journal::default(),
+                &mut batch,
+                Instant::now(),
+            );
+            !batch.appended.is_empty()
         };
         let current_record = Leadership::initial(0, 2, 2);
         let new_record = current_record.with_in_sync(current_record.in_sync.clone());

@@ -24,8 +24,6 @@ pub struct Shard {
     /// A change to the leadership record that this node has proposed. The outcome is still unknown, so the change may
     /// already have taken effect.
     pub pending: Option<PendingProposal>,
-    /// When this node last asked lin-kv for the current record, or `None` if it has never asked.
-    pub last_refresh_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
     pub role: Role,
@@ -52,7 +50,6 @@ impl Shard {
         Self {
             leadership: None,
             pending: None,
-            last_refresh_at: None,
             journal: Journal::default(),
             requests: Requests::default(),
             role: Role::Follower(Follower::default()),
@@ -62,7 +59,13 @@ impl Shard {
     /// Adopts a newer leadership record. Returns whether the record starts a new epoch.
     ///
     /// A new epoch resets this node's role, so this is where a deposed leader becomes a follower.
-    pub fn adopt(&mut self, new_record: Leadership, me: Member, node_count: usize) -> bool {
+    pub fn adopt(
+        &mut self,
+        new_record: Leadership,
+        me: Member,
+        node_count: usize,
+        now: Instant,
+    ) -> bool {
         let epoch = self
             .leadership
             .as_ref()
@@ -70,11 +73,11 @@ impl Shard {
         let is_new_epoch = epoch != Some(new_record.epoch);
         if is_new_epoch {
             // Mark all unanswered requests as unsent, so that they are sent to the new leader.
-            self.requests.rewind();
+            self.requests.window.rewind();
             self.role = if new_record.leader == me {
-                Role::Leader(Leader::new(&self.journal, node_count))
+                Role::Leader(Leader::new(&self.journal, node_count, now))
             } else {
-                Role::Follower(Follower::default())
+                Role::Follower(Follower::new(&self.journal))
             };
         } else if let Role::Leader(leader) = &mut self.role {
             // `joining` holds the nodes that are about to become in-sync replicas. Remove those that now are in sync.
@@ -95,32 +98,18 @@ impl Shard {
         matches!(self.role, Role::Leader(_))
     }
 
+    /// Returns the leader's state, or `None` on a follower.
+    pub fn leader_mut(&mut self) -> Option<&mut Leader> {
+        match &mut self.role {
+            Role::Leader(leader) => Some(leader),
+            Role::Follower(_) => None,
+        }
+    }
+
     /// Returns the leader if it is another node. Returns `None` if this node is the leader or has no leadership record.
     pub fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_leader()).then_some(leader)
-    }
-
-    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome.
-    ///
-    /// Such a follower fences the old leader: it neither appends nor acknowledges entries. The proposal may already
-    /// have succeeded, in which case the new epoch starts from the follower's current journal.
-    pub fn is_taking_over(&self, me: Member) -> bool {
-        let pending = self.pending.as_ref();
-        !self.is_leader() && pending.is_some_and(|pending| pending.proposal.to.leader == me)
-    }
-
-    /// Returns the deadlines of all active retransmission timers.
-    pub fn retry_deadlines(&self) -> impl Iterator<Item = Instant> {
-        let progress = match &self.role {
-            Role::Leader(leader) => &leader.progress[..],
-            Role::Follower(_) => &[],
-        };
-        progress
-            .iter()
-            .map(|progress| progress.retry)
-            .chain([self.requests.retry])
-            .filter_map(|timer| timer.fires_at())
     }
 }
 

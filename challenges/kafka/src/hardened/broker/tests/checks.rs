@@ -2,6 +2,7 @@
 //! is checked after the faults have ended.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -84,6 +85,7 @@ impl SimulatedCluster {
     pub fn assert_converges(&mut self) {
         self.rates = FaultRates::default();
         self.cut_links.clear();
+        self.send_delays.fill(Duration::ZERO);
         self.scheduled_kills.clear();
         self.restart_at.fill(self.now);
         for _ in 0..FAULT_FREE_PERIOD_MS {

@@ -81,6 +81,11 @@ pub struct SimulatedCluster {
     network: Vec<InFlightMessage>,
     /// The links that drop all messages, as `(sender, receiver)` pairs.
     pub cut_links: Vec<(usize, usize)>,
+    /// How late each node's messages to its peers are.
+    pub send_delays: Vec<Duration>,
+    /// How many entries have been sent to each node, including those that were lost.
+    pub entries_sent_to: Vec<usize>,
+    pub largest_batch_bytes: usize,
     /// The current leadership record of each shard.
     pub lin_kv_records: Vec<Leadership>,
     pub lin_kv_calls: Vec<LinKvCall>,
@@ -124,6 +129,9 @@ impl SimulatedCluster {
             scheduled_kills: Vec::new(),
             network: Vec::new(),
             cut_links: Vec::new(),
+            send_delays: vec![Duration::ZERO; node_count],
+            entries_sent_to: vec![0; node_count],
+            largest_batch_bytes: 0,
             lin_kv_records: (0..node_count).map(initial_record).collect(),
             lin_kv_calls: Vec::new(),
             committed_entries: vec![Vec::new(); node_count],
@@ -186,9 +194,13 @@ impl SimulatedCluster {
         let proposals: Vec<_> = std::iter::from_fn(|| broker.take_proposal()).collect();
         for (to, batch) in due_batches {
             let json = serde_json::to_string(&batch).expect("a batch can be serialized");
+            self.largest_batch_bytes = self.largest_batch_bytes.max(json.len());
+            for (_, append) in &batch.appended {
+                self.entries_sent_to[to] += append.entries.len();
+            }
             for arrives_at in self.arrival_times() {
                 self.network.push(InFlightMessage {
-                    arrives_at,
+                    arrives_at: arrives_at + self.send_delays[node],
                     from: node,
                     to,
                     json: json.clone(),
@@ -282,7 +294,7 @@ impl SimulatedCluster {
         }
     }
 
-    fn member(&self, node: usize) -> Member {
+    pub fn member(&self, node: usize) -> Member {
         Member {
             node,
             incarnation: self.incarnations[node],

@@ -36,7 +36,7 @@ fn unreachable_peer_gets_its_backlog_only_when_it_answers() {
             .map(|(_, append)| append.entries.len())
             .sum()
     };
-    // After this second without a reply, `n2` is unreachable.
+    // The first copy is lost.
     n0.batches_sent_within(1000, 2);
     for batch in n0.batches_sent_within(5000, 2) {
         assert_eq!(entry_count(&batch), 0);

@@ -23,7 +23,9 @@ pub struct FaultRates {
     pub late: f64,
     /// Probability per millisecond that one link is cut or one node is isolated.
     pub cuts: f64,
-    /// Probability per millisecond that all cut links are restored.
+    /// Probability per millisecond that all further messages of one node become late.
+    pub slowdowns: f64,
+    /// Probability per millisecond that all cut links and slow nodes are restored.
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
@@ -56,7 +58,13 @@ impl SimulatedCluster {
                 self.isolate(sender);
             }
         }
+        if self.rng.random_bool(self.rates.slowdowns) {
+            let node = self.rng.random_range(0..node_count);
+            self.send_delays[node] =
+                Duration::from_millis(self.rng.random_range(0..MAX_LATE_DELAY_MS));
+        }
         if self.rng.random_bool(self.rates.heals) {
+            self.send_delays.fill(Duration::ZERO);
             self.cut_links.clear();
         }
         if self.rng.random_bool(self.rates.kills) {
@@ -112,7 +120,7 @@ impl SimulatedCluster {
         arrival_times
     }
 
-    fn isolate(&mut self, node: usize) {
+    pub fn isolate(&mut self, node: usize) {
         for other in 0..self.brokers.len() {
             self.cut_links.extend([(node, other), (other, node)]);
         }

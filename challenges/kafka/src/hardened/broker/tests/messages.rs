@@ -53,7 +53,6 @@ fn batch_with_ack(epoch: u64) -> Batch {
         epoch,
         position: 0,
         committed: 0,
-        resend: false,
     };
     Batch {
         acks: vec![(0, ack)],

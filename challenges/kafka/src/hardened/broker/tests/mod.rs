@@ -3,7 +3,7 @@
 //! The simulated network loses, duplicates, delays and reorders messages far more often than a real network does. This
 //! affects both the messages between brokers and the replies from Maelstrom's `lin-kv` service. Nodes are also
 //! partitioned and killed. Module [`cluster`] simulates the brokers and their network, module [`faults`] injects the
-//! faults, and module [`checks`] asserts the invariants.
+//! faults, and module [`checks`] asserts the invariants. Module [`scenarios`] gives that cluster one fault at a time.
 //!
 //! Modules [`costs`], [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
@@ -14,6 +14,7 @@ mod faults;
 mod messages;
 mod proposals;
 mod recovery;
+mod scenarios;
 mod single_broker;
 mod takeover;
 
@@ -32,6 +33,7 @@ const FAULTS: FaultRates = FaultRates {
     max_delay_ms: 60,
     late: 0.01,
     cuts: 0.0004,
+    slowdowns: 0.0001,
     heals: 0.0008,
     kills: 0.0004,
     crash_budget: None,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::single_broker::first_incarnation_of;
+use super::single_broker::{empty_batch, first_incarnation_of};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Proposal};
@@ -30,7 +30,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
 /// Creates the broker for `n2` in a three-node cluster. Shard 0 is led by `n0` and replicated to `n1`, so `n2` is not
 /// an in-sync replica.
 ///
-/// If the leader is unreachable, `n2` reads the current leadership record by making a no-op proposal, in which `to`
+/// The leader has restarted, so `n2` reads the current leadership record by making a no-op proposal, in which `to`
 /// equals `from`.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
@@ -42,6 +42,7 @@ fn out_of_sync_broker(now: Instant) -> Broker {
     let incarnation = 1;
     let mut broker = Broker::new(node, node_count, settings);
     broker.start(incarnation, now);
+    broker.receive(0, empty_batch(2), now);
     broker
 }
 
@@ -84,7 +85,7 @@ fn outcome_of_old_proposal_does_not_clear_new_proposal() {
         retry_at: None,
     });
     broker.on_proposal_decided(&first_proposal, takeover.from.clone(), now);
-    assert!(broker.shards[0].is_taking_over(first_incarnation_of(2)));
+    assert!(broker.shards[0].pending.is_some());
     broker.on_proposal_decided(&takeover, takeover.to.clone(), now);
     assert!(broker.shards[0].is_leader());
 }

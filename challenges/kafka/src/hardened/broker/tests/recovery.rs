@@ -2,8 +2,6 @@
 //!
 //! `empty_batch(n)` creates a batch from a broker in its `n`th incarnation.
 
-use std::time::Duration;
-
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 use crate::hardened::wire::Batch;
 
@@ -29,27 +27,19 @@ fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     );
 }
 
-/// After a partition of 30 s, `n2` sends a single acknowledgement. This long delay must not inflate `n0`'s estimate of
-/// the round-trip time, because the failure timeout depends on that estimate. If `n2` stops replying again, it must
-/// be unreachable within 1.3 s.
+/// After a partition of 30 s, `n2` acknowledges a message from before it. This long delay must not inflate `n0`'s lag
+/// limit, so `n0` must soon drop `n1` if that stops replying.
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
-    // `received` is the highest message number that `n2` acknowledges. Test an acknowledgement of all messages, and an
-    // acknowledgement of only the first message.
-    for received in [u64::MAX, 1] {
-        let mut n0 = SingleBroker::start(0, 3);
-        n0.batches_sent_within(30_000, 2);
-        n0.receive(
-            2,
-            Batch {
-                received,
-                ..empty_batch(1)
-            },
-        );
-        let deadline = n0.now + Duration::from_millis(1300);
-        assert!(
-            n0.broker.links[2].unreachable_since(deadline).is_some(),
-            "{received}"
-        );
-    }
+    let mut n0 = SingleBroker::start(0, 3);
+    n0.batches_sent_within(30_000, 2);
+    n0.receive(
+        2,
+        Batch {
+            received: 1,
+            ..empty_batch(1)
+        },
+    );
+    assert_eq!(n0.run_until_proposal(100, &[1, 2]), None);
+    assert!(n0.run_until_proposal(1300, &[2]).is_some());
 }

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Member};
-use crate::hardened::wire::Batch;
+use crate::hardened::wire::{Ack, Batch};
 
 const TICK: Duration = Duration::from_millis(10);
 
@@ -30,6 +30,20 @@ pub fn empty_batch(incarnation: u64) -> Batch {
     Batch {
         incarnation,
         ..Batch::default()
+    }
+}
+
+/// Creates a batch that acknowledges the initial record and the empty journal of shard 0.
+pub fn caught_up_batch(incarnation: u64) -> Batch {
+    let ack = Ack {
+        version: 0,
+        epoch: 0,
+        position: 0,
+        committed: 0,
+    };
+    Batch {
+        acks: vec![(0, ack)],
+        ..empty_batch(incarnation)
     }
 }
 
@@ -95,7 +109,7 @@ impl SingleBroker {
                     node,
                     Batch {
                         received,
-                        ..empty_batch(1)
+                        ..caught_up_batch(1)
                     },
                 );
             }

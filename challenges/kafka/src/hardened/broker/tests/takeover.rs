@@ -7,11 +7,15 @@
 
 use tokio::time::Instant;
 
-use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
+use super::single_broker::{SingleBroker, caught_up_batch, empty_batch, first_incarnation_of};
 use crate::hardened::broker::Broker;
+use crate::hardened::journal::Payload;
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::settings::Settings;
-use crate::hardened::wire::{Ack, Batch};
+use crate::hardened::wire::{AppendEntries, Batch};
+
+/// A key of shard 0.
+const KEY: &str = "d";
 
 #[test]
 fn healthy_cluster_makes_no_proposals() {
@@ -31,7 +35,7 @@ fn first_follower_takes_over_from_an_unreachable_leader() {
         first_incarnation_of(1),
         vec![first_incarnation_of(1), first_incarnation_of(2)],
     );
-    assert_eq!(n1.run_until_proposal(1000, &[2]), None);
+    assert_eq!(n1.run_until_proposal(800, &[2]), None);
     assert_eq!(n1.run_until_proposal(1000, &[2]), Some(expected));
 }
 
@@ -52,12 +56,12 @@ fn takeovers_after_leader_restart_are_staggered() {
     n1.receive(0, empty_batch(2));
     n2.receive(0, empty_batch(2));
     let proposed_leader = |node: &mut SingleBroker, duration_ms| {
-        node.run_until_proposal(duration_ms, &[])
+        node.run_until_proposal(duration_ms, &[3 - node.broker.me.node])
             .map(|record| record.leader)
     };
     assert_eq!(proposed_leader(&mut n1, 10), Some(first_incarnation_of(1)));
     assert_eq!(proposed_leader(&mut n2, 190), None);
-    assert_eq!(proposed_leader(&mut n2, 60), Some(first_incarnation_of(2)));
+    assert_eq!(proposed_leader(&mut n2, 100), Some(first_incarnation_of(2)));
 }
 
 /// `n2` would be second in turn, but `n1` is unreachable when the leader restarts.
@@ -77,7 +81,7 @@ fn unreachable_follower_does_not_delay_the_next_one() {
 #[test]
 fn takeover_keeps_unreachable_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
-        .run_until_proposal(5000, &[3])
+        .run_until_proposal(7000, &[3])
         .expect("n1 takes over, because n3 replies and can become its follower");
     assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
 }
@@ -97,7 +101,9 @@ fn restarted_follower_is_not_counted_twice() {
     n0.receive(1, empty_batch(1));
     assert_eq!(n0.run_until_proposal(5000, &[1]), None);
     n0.receive(1, caught_up_batch(2));
-    assert_eq!(n0.run_until_proposal(200, &[]), None);
+    let record = n0.run_until_proposal(200, &[]).expect("n1 joins again");
+    let nodes = Vec::from_iter(record.in_sync.iter().map(|member| member.node));
+    assert_eq!(nodes, [0, 1, 2]);
 }
 
 /// `n1` would be the first choice, but it has restarted and has not caught up.
@@ -110,19 +116,36 @@ fn node_that_has_the_journal_replaces_a_restarted_follower() {
     assert_eq!(record.in_sync, [0, 2, 3].map(first_incarnation_of));
 }
 
-/// Creates a batch that acknowledges the initial record and the empty journal of shard 0.
-fn caught_up_batch(incarnation: u64) -> Batch {
-    let ack = Ack {
-        version: 0,
-        epoch: 0,
-        position: 0,
-        committed: 0,
-        resend: false,
-    };
-    Batch {
-        acks: vec![(0, ack)],
-        ..empty_batch(incarnation)
-    }
+/// `n1` acknowledges every batch, but never the entry.
+#[test]
+fn follower_that_answers_without_progress_is_dropped() {
+    let mut n0 = SingleBroker::start(0, 3);
+    n0.broker.submit(KEY.into(), Payload::Msg(1.into()), n0.now);
+    n0.receive(2, ack_of_first_entry());
+    let record = n0.run_until_proposal(1000, &[1, 2]).expect("n0 drops n1");
+    assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
+}
+
+#[test]
+fn entry_commits_when_the_joining_node_that_it_waits_for_dies() {
+    let mut n0 = SingleBroker::start(0, 3);
+    let pair = n0
+        .leadership()
+        .with_in_sync([0, 1].map(first_incarnation_of).into());
+    n0.broker.adopt(0, pair, n0.now);
+    let (_, mut offset) = n0.broker.submit(KEY.into(), Payload::Msg(1.into()), n0.now);
+    assert_eq!(n0.run_until_proposal(100, &[1, 2]), None);
+    n0.receive(1, ack_of_first_entry());
+    assert!(offset.try_recv().is_err(), "n2 is joining");
+    n0.receive(2, empty_batch(2));
+    n0.run_until_proposal(10, &[]);
+    assert_eq!(offset.try_recv(), Ok(0));
+}
+
+fn ack_of_first_entry() -> Batch {
+    let mut batch = caught_up_batch(1);
+    batch.acks[0].1.position = 1;
+    batch
 }
 
 /// Two replicas are enough here. `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes the
@@ -149,12 +172,12 @@ fn leader_drops_an_unreachable_follower() {
     assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
 }
 
-/// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` is therefore unreachable while
-/// `n2` still counts as alive. In fact the leader itself is isolated, so it must not remove `n1`.
+/// The leader loses contact with `n1`, and 200 ms later with `n2`. The silence of `n1` therefore reaches the usual
+/// lag limit first. In fact the leader itself is isolated, so it must not remove `n1`.
 #[test]
 fn isolated_leader_does_not_drop_followers() {
     let mut n0 = SingleBroker::start(0, 3);
-    assert_eq!(n0.run_until_proposal(450, &[2]), None);
+    assert_eq!(n0.run_until_proposal(200, &[2]), None);
     assert_eq!(n0.run_until_proposal(5000, &[]), None);
 }
 
@@ -189,18 +212,37 @@ fn restarted_node_logs_once_that_no_shard_lacks_a_replica() {
     let [n0, n1, n2, old_n3] = [0, 1, 2, 3].map(first_incarnation_of);
     let new_n3 = n3.me;
     let mut record = Leadership::initial(0, 4, 3);
-    let mut is_logged_after = |shard, in_sync: &[Member]| {
+    let mut is_logged_after = |shard, in_sync: &[Member], joining| {
         record = record.with_in_sync(in_sync.to_vec());
-        n3.adopt(shard, record.clone(), now);
+        let append = AppendEntries {
+            version: record.version,
+            epoch: 0,
+            base: 0,
+            from: 0,
+            entries: Vec::new(),
+            committed: 0,
+            joining,
+        };
+        let batch = Batch {
+            leaderships: vec![(shard, record.clone())],
+            appended: vec![(shard, append)],
+            ..empty_batch(1)
+        };
+        n3.receive(0, batch, now);
+        n3.handle_timers(n3.review_at);
         take_log_lines(&mut n3)
             .iter()
             .any(|line| line == "this node is back in sync")
     };
-    assert!(!is_logged_after(0, &[n0, n1, n2]));
-    assert!(!is_logged_after(1, &[n0, n1, new_n3]));
-    assert!(!is_logged_after(2, &[n0, new_n3]));
-    assert!(!is_logged_after(3, &[n0, n1, old_n3]));
-    assert!(!is_logged_after(3, &[n0, n1]));
-    assert!(is_logged_after(3, &[n0, n1, new_n3]));
-    assert!(!is_logged_after(2, &[n0, n1, new_n3]));
+    assert!(!is_logged_after(0, &[n0, n1, n2], false));
+    assert!(!is_logged_after(1, &[n0, n1, new_n3], false));
+    assert!(!is_logged_after(2, &[n0, new_n3], false));
+    assert!(!is_logged_after(3, &[n0, n1, old_n3], false));
+    assert!(!is_logged_after(3, &[n0, n1], false));
+    assert!(
+        !is_logged_after(3, &[n0, n1, n2], true),
+        "the joining node may be the old n3"
+    );
+    assert!(is_logged_after(3, &[n0, n1, new_n3], false));
+    assert!(!is_logged_after(2, &[n0, n1, new_n3], false));
 }

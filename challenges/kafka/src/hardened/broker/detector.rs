@@ -1,0 +1,71 @@
+//! The failure detector. A peer *lags* if it takes much longer to answer than a quorum does.
+//!
+//! The comparison makes a dead peer and a slow peer the same case. It also keeps a node from blaming others for its own
+//! trouble: if the node is slow or cut off, or the whole network is slow, the quorum is late too, and no peer lags.
+//!
+//! Safety never depends on the detector. A wrong guess costs only a needless change of a leadership record.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::Broker;
+use crate::hardened::leadership::Member;
+
+/// The lag limit on a network without latency, like Kafka's `replica.lag.time.max.ms`. It allows for two
+/// retransmissions. A replica that stays just below the limit delays every write by that much.
+pub const MIN_LAG_LIMIT: Duration = Duration::from_millis(600);
+
+/// What the lack of a majority adds to the quorum delay of a node that reaches enough replicas to commit. The node's lag
+/// limit is then 4 s, so in a partition the majority takes the shards first. A longer time would prolong the outage
+/// if most nodes really have crashed.
+const MINORITY_PENALTY: Duration = Duration::from_millis(1700);
+
+impl Broker {
+    /// Measures the quorum delay, and notes which peers lag.
+    pub(super) fn review_peers(&mut self, now: Instant) {
+        // The average keeps one lucky round trip from lowering the limit. A node's link to itself has no delay.
+        let mut delays: Vec<Duration> = self
+            .links
+            .iter()
+            .map(|link| link.delay(now).max(link.round_trip()))
+            .collect();
+        delays.sort_unstable();
+        let commit_delay = delays[self.min_in_sync - 1];
+        let majority_delay = delays[delays.len() / 2];
+        self.quorum_delay = majority_delay.clamp(commit_delay, commit_delay + MINORITY_PENALTY);
+
+        let lag_limit = self.lag_limit();
+        for link in self
+            .other_links()
+            .filter(|link| link.delay(now) > lag_limit)
+        {
+            link.note_lag(now);
+        }
+    }
+
+    /// Returns how far a peer may fall behind.
+    pub(super) fn lag_limit(&self) -> Duration {
+        MIN_LAG_LIMIT + 2 * self.quorum_delay
+    }
+
+    /// Returns whether a node has a later incarnation than `member`, whose data is then lost.
+    pub(super) fn has_restarted(&self, member: Member) -> bool {
+        self.member(member.node).incarnation > member.incarnation
+    }
+
+    /// Returns whether a member neither lags nor has restarted.
+    pub(super) fn is_prompt(&self, member: Member, now: Instant) -> bool {
+        !self.has_restarted(member) && self.links[member.node].delay(now) <= self.lag_limit()
+    }
+
+    /// Returns whether a leader is prompt, and reports that its own quorum is prompt too.
+    pub(super) fn can_lead(&self, leader: Member, now: Instant) -> bool {
+        self.is_prompt(leader, now) && self.links[leader.node].quorum_delay <= self.lag_limit()
+    }
+
+    /// Returns whether this node reaches all peers so well that none of them would depose it.
+    pub(super) fn is_well_connected(&self, now: Instant) -> bool {
+        self.quorum_delay <= MIN_LAG_LIMIT && self.links.iter().all(|link| link.is_steady(now))
+    }
+}
