@@ -15,14 +15,14 @@ use super::table::{Fault, Row, Service, rows};
 use super::{MAX_LATENCY, RATE, cut, node_names, schedule};
 
 /// How long a cluster may take to adapt after a fault begins or ends. Maelstrom waits as long before its final reads.
-const GRACE: Duration = secs(10);
+pub const GRACE: Duration = secs(10);
 
 /// How long requests are observed after that, and how long each of them may take.
 const WINDOW: Duration = secs(5);
 
 /// The fault outlasts the grace period, the window, and the window's last request.
-const BEGINS_AT: Duration = secs(5);
-const ENDS_AT: Duration = secs(25);
+pub const BEGINS_AT: Duration = secs(5);
+pub const ENDS_AT: Duration = secs(25);
 
 /// The solutions whose nodes send each other nothing, so that a network fault has no message to hit.
 const WITHOUT_PEER_MESSAGES: [&str; 5] = [
@@ -164,7 +164,7 @@ fn had_effect(fault: Fault, run: &Run) -> bool {
 }
 
 /// Asserts that each of the nodes got requests in the window that begins at `from`, and served all of them.
-fn assert_serve(case: &str, run: &Run, nodes: &[String], from: Duration) {
+pub fn assert_serve(case: &str, run: &Run, nodes: &[String], from: Duration) {
     for node in nodes {
         let Tally { sent, served } = tally(run, node, from);
         assert!(

@@ -1,8 +1,9 @@
-//! Tests every one-file solution under the faults that its header claims to tolerate, for safety and for progress.
+//! Tests the solutions under the faults that they claim to tolerate, for safety and for progress.
 
 mod backlog;
 mod combined_faults;
 mod crashes;
+mod gray_failures;
 mod lasting_fault;
 mod table;
 
