@@ -165,7 +165,10 @@ impl Link {
             self.acked_through = Some(sent_at);
             self.latest_round_trip = now - sent_at;
             let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
-            self.round_trip = (self.round_trip * 7 + sample) / 8;
+            // A sample far below the average means that a slow period is over, and must not delay the next failover.
+            // Jitter and a delayed acknowledgement stay within this ceiling.
+            let ceiling = 3 * (sample + BACKGROUND_SEND_DELAY);
+            self.round_trip = ((self.round_trip * 7 + sample) / 8).min(ceiling);
         }
     }
 
@@ -231,6 +234,11 @@ impl Link {
     /// Returns when the oldest unacknowledged message was sent.
     pub fn waiting_since(&self) -> Option<Instant> {
         self.unacked_messages.front().map(|(_, sent_at)| *sent_at)
+    }
+
+    /// Returns whether the peer's current incarnation has acknowledged any message.
+    pub fn has_answered(&self) -> bool {
+        self.acked_through.is_some()
     }
 
     /// Returns whether the peer has acknowledged a message that was sent after `time`.

@@ -33,7 +33,8 @@ pub struct Requests {
     held: VecDeque<Request>,
     /// The requests in flight. Their sequence numbers are consecutive, and follow those of the answered requests.
     in_flight: VecDeque<Request>,
-    /// The stream of requests to the current leader. A request counts as acknowledged once it is committed.
+    answered_count: usize,
+    /// The stream of requests to the current leader, which acknowledges a request by sending its entry.
     pub window: Window,
 }
 
@@ -87,7 +88,7 @@ impl Requests {
     /// Returns the next requests for the current leader, and marks them as sent. Returns `None` if there are none, or
     /// if the window is full.
     pub fn take_unsent(&mut self, now: Instant) -> Option<ForwardedRequests> {
-        let answered_count = self.window.acked();
+        let answered_count = self.answered_count;
         let request_at = |position: usize| &self.in_flight[position - answered_count];
         let size_at = |position| {
             let request = request_at(position);
@@ -103,6 +104,12 @@ impl Requests {
                 .map(|request| (request.key.clone(), request.payload.clone()))
                 .collect(),
         })
+    }
+
+    /// Marks all requests in flight as unsent, including the acknowledged ones. Call this when the leader changes.
+    pub fn rewind(&mut self) {
+        self.window = Window::default();
+        self.window.acknowledge(self.answered_count);
     }
 
     /// Answers the request with the given sequence number. Its entry is committed, with `offset` as the result.
@@ -121,13 +128,14 @@ impl Requests {
             .in_flight
             .pop_front()
             .expect("only requests in flight are committed");
-        self.window.acknowledge(sequence_number as usize);
+        self.answered_count += 1;
+        self.window.acknowledge(self.answered_count);
         // The client may have given up, in which case the channel is closed.
         let _ = request.reply.send(offset);
     }
 
     fn first_sequence_number(&self) -> u64 {
-        self.window.acked() as u64 + 1
+        self.answered_count as u64 + 1
     }
 }
 
@@ -178,7 +186,8 @@ mod tests {
         assert_eq!(take_unsent_range(&mut requests), None);
         requests.resolve(1, 0);
         assert_eq!(offset_receiver.try_recv(), Ok(0));
-        requests.window.rewind();
+        requests.window.acknowledge(2);
+        requests.rewind();
         assert_eq!(take_unsent_range(&mut requests), Some((2, 1)));
     }
 

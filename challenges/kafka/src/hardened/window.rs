@@ -9,9 +9,9 @@ use tokio::time::Instant;
 /// would miss the 10,000 per second that `DESIGN.md` promises. Larger batches keep both nodes from other work for longer.
 pub const MAX_ITEMS: usize = 4000;
 
-/// No further item is sent once the unacknowledged ones have this many bytes. It is about twice the size of a full
-/// batch of small entries.
-pub const MAX_BYTES: usize = 256 * 1024;
+/// No further item is sent once the unacknowledged ones have this many bytes. That allows 5 MiB/s at a latency of
+/// 100 ms. A lower limit would make large messages time out sooner.
+pub const MAX_BYTES: usize = 1024 * 1024;
 
 /// A sliding window. It limits the data in flight, and thereby the size of a batch and the cost of a retransmission.
 #[derive(Clone, Debug, Default)]

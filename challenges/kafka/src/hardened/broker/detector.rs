@@ -35,6 +35,10 @@ impl Broker {
         let majority_delay = delays[delays.len() / 2];
         self.quorum_delay = majority_delay.clamp(commit_delay, commit_delay + MINORITY_PENALTY);
 
+        if self.quorum_delay > MIN_LAG_LIMIT {
+            // For its peers, this node may be the one that lags.
+            self.links[self.me.node].note_lag(now);
+        }
         let lag_limit = self.lag_limit();
         for link in self
             .other_links()
@@ -64,8 +68,11 @@ impl Broker {
         self.is_prompt(leader, now) && self.links[leader.node].quorum_delay <= self.lag_limit()
     }
 
-    /// Returns whether this node reaches all peers so well that none of them would depose it.
+    /// Returns whether this node reaches all peers, and neither it nor any of them has lagged recently.
     pub(super) fn is_well_connected(&self, now: Instant) -> bool {
-        self.quorum_delay <= MIN_LAG_LIMIT && self.links.iter().all(|link| link.is_steady(now))
+        // Just after a restart, a peer that is cut off has had no time to lag.
+        self.links.iter().enumerate().all(|(node, link)| {
+            link.is_steady(now) && (node == self.me.node || link.has_answered())
+        })
     }
 }

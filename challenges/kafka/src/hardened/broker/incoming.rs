@@ -94,11 +94,18 @@ impl Broker {
         if append.epoch != leadership.epoch || leadership.leader != sender {
             return;
         }
+        let was_full = shard.requests.window.is_full();
         for entry in &append.entries {
+            if entry.origin == self.me {
+                shard.requests.window.acknowledge(entry.number as usize);
+            }
             self.recent_keys.touch(&entry.key, shard_index);
         }
         let committed_entries = shard.append_from_leader(append, self.me, self.min_in_sync);
-        self.reply_to_clients(shard_index, &committed_entries, now);
+        self.reply_to_clients(shard_index, &committed_entries);
+        if was_full && !self.shards[shard_index].requests.window.is_full() {
+            self.links[node].schedule_request_by(now, now);
+        }
     }
 
     /// On the leader, records a follower's acknowledgement.

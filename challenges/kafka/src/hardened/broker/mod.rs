@@ -258,29 +258,17 @@ impl Broker {
                 self.links[origin.node].schedule_send_by(now);
             }
         }
-        self.reply_to_clients(shard_index, &committed_entries, now);
+        self.reply_to_clients(shard_index, &committed_entries);
     }
 
     /// Replies to each of this node's clients whose request is among `committed_entries`.
-    fn reply_to_clients(
-        &mut self,
-        shard_index: usize,
-        committed_entries: &[CommittedEntry],
-        now: Instant,
-    ) {
+    fn reply_to_clients(&mut self, shard_index: usize, committed_entries: &[CommittedEntry]) {
         let shard = &mut self.shards[shard_index];
-        let was_full = shard.requests.window.is_full();
         for entry in committed_entries
             .iter()
             .filter(|entry| entry.origin == self.me)
         {
             shard.requests.resolve(entry.number, entry.offset);
-        }
-        if was_full
-            && !shard.requests.window.is_full()
-            && let Some(leader) = shard.remote_leader()
-        {
-            self.links[leader.node].schedule_request_by(now, now);
         }
     }
 

@@ -6,13 +6,9 @@ use tokio::time::Instant;
 
 use super::Broker;
 use super::detector::MIN_LAG_LIMIT;
-use crate::hardened::link::Link;
+use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
 use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
-
-/// How long a leader may take to commit a forwarded request, apart from its round trip to the followers. With less, a
-/// busy leader would get many requests twice. With more, a lost request would wait longer.
-const COMMIT_ALLOWANCE: Duration = Duration::from_millis(100);
 
 impl Broker {
     /// Returns the batches that are due, each paired with the index of its destination node.
@@ -77,7 +73,8 @@ impl Broker {
             let (window, allowance) = match (&mut shard.role, &shard.leadership) {
                 (Role::Leader(leader), _) => (&mut leader.progress[node].window, Duration::ZERO),
                 (Role::Follower(_), Some(record)) if record.leader.node == node => {
-                    (&mut shard.requests.window, COMMIT_ALLOWANCE)
+                    // The entry that acknowledges a request may have to wait for its own window.
+                    (&mut shard.requests.window, BACKGROUND_SEND_DELAY)
                 }
                 _ => continue,
             };

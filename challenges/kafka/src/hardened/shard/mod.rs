@@ -73,7 +73,7 @@ impl Shard {
         let is_new_epoch = epoch != Some(new_record.epoch);
         if is_new_epoch {
             // Mark all unanswered requests as unsent, so that they are sent to the new leader.
-            self.requests.window.rewind();
+            self.requests.rewind();
             self.role = if new_record.leader == me {
                 Role::Leader(Leader::new(&self.journal, node_count, now))
             } else {

@@ -158,3 +158,22 @@ fn new_leader_replicates_its_pending_request_immediately() {
         1
     );
 }
+
+#[test]
+fn request_is_resent_only_until_the_leader_has_it() {
+    let mut n1 = SingleBroker::start(1, 3);
+    n1.broker.submit("d".into(), Payload::Msg(1.into()), n1.now);
+    let mut entry_batch = batch_with_entry(0);
+    entry_batch.appended[0].1.entries[0].origin = first_incarnation_of(1);
+    for (reply, resent_count) in [(empty_batch(1), 1), (entry_batch, 0)] {
+        n1.batches_sent_within(500, 0);
+        n1.receive(
+            0,
+            Batch {
+                received: u64::MAX,
+                ..reply
+            },
+        );
+        assert_eq!(n1.take_batch_for(0).forwarded.len(), resent_count);
+    }
+}

@@ -135,6 +135,17 @@ fn slow_node_joins_if_the_shard_needs_it() {
 }
 
 #[test]
+fn node_that_was_slow_does_not_delay_the_next_failover() {
+    let mut cluster = SimulatedCluster::healthy(3);
+    cluster.send_delays[0] = Duration::from_secs(5);
+    cluster.run(20_000, 0.002);
+    cluster.send_delays[0] = Duration::ZERO;
+    cluster.run(500, 0.002);
+    cluster.stop_for(1, 60_000);
+    cluster.assert_serve(&[2], 2500);
+}
+
+#[test]
 fn leader_that_reaches_only_one_follower_gives_way_for_good() {
     for load in LOADS {
         let mut cluster = SimulatedCluster::healthy(5);
@@ -164,6 +175,17 @@ fn rolling_restart_restores_the_initial_placement() {
         cluster.assert_initial_placement();
         cluster.assert_converges();
     }
+}
+
+#[test]
+fn restarted_node_does_not_take_its_shard_back_across_a_cut_link() {
+    let mut cluster = SimulatedCluster::healthy(3);
+    cluster.stop_for(0, 3000);
+    cluster.cut_links.extend([(0, 2), (2, 0)]);
+    cluster.run(6000, 0.01);
+    let record = &cluster.lin_kv_records[0];
+    assert!(record.is_in_sync(cluster.member(0)));
+    assert_eq!(record.leader.node, 1);
 }
 
 /// The backlog is forwarded by `n1`, so it passes through both kinds of window.
