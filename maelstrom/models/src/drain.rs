@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use super::NOT_RULED_OUT;
 use super::check_result::{CheckResult, WithRemarks};
 use super::collection::{Collection, CollectionOp};
-use super::elements::{CollectionStep, Elements, violation_with_proof};
+use super::elements::{CollectionStep, Element, violation_with_proof};
 use super::object::{Sequential, check_steps};
 use super::operations::Attempt;
 use eddy_checkers::check::object::Model;
@@ -77,41 +77,106 @@ fn with_drain_positions<'a>(steps: &[CollectionStep<'a>]) -> Vec<(OrderedOp, &'a
     ordered_steps
 }
 
-/// Finds a drain that returned two elements out of their enqueue order.
+/// The operations on one value, which may have been enqueued several times.
+///
+/// Whichever enqueue took effect as the nth, it did so after n of them had begun, and before the
+/// nth completion. That bounds the time of each *copy* without knowing which enqueue added it.
+#[derive(Default)]
+struct Copies<'a> {
+    enqueues_by_invocation: Vec<&'a Attempt>,
+    enqueues_by_completion: Vec<&'a Attempt>,
+    /// The completion indices of the removals that returned the value, in ascending order.
+    removed_at: Vec<usize>,
+}
+
+fn copies_by_value<'a>(steps: &'a [CollectionStep<'a>]) -> BTreeMap<&'a Value, Copies<'a>> {
+    let mut by_value: BTreeMap<&Value, Copies<'_>> = BTreeMap::new();
+    for (op, attempt) in steps {
+        match op {
+            CollectionOp::Add(value) => {
+                let copies = by_value.entry(value).or_default();
+                copies.enqueues_by_invocation.push(attempt);
+                copies.enqueues_by_completion.push(attempt);
+            }
+            CollectionOp::Remove(Some(value)) => {
+                let copies = by_value.entry(value).or_default();
+                copies.removed_at.push(attempt.completion_index);
+            }
+            CollectionOp::Remove(None) => {}
+        }
+    }
+    for copies in by_value.values_mut() {
+        copies
+            .enqueues_by_invocation
+            .sort_by_key(|enqueue| enqueue.invocation_index);
+        copies
+            .enqueues_by_completion
+            .sort_by_key(|enqueue| enqueue.completion_index);
+        copies.removed_at.sort_unstable();
+    }
+    by_value
+}
+
+/// Finds a drain that returned elements out of their enqueue order.
 fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
-    let Ok(Some(Elements {
-        all: all_elements, ..
-    })) = Elements::from_steps(steps)
-    else {
-        return None;
-    };
-    let elements: BTreeMap<&Value, _> = all_elements
-        .into_iter()
-        .map(|element| (element.value, element))
-        .collect();
-    for drain in steps.chunk_by(is_same_operation) {
-        let mut drained_elements = drain.iter().filter_map(|(op, _)| match op {
-            CollectionOp::Remove(Some(value)) => elements.get(value).copied(),
-            _ => None,
-        });
-        let Some(mut last_enqueued) = drained_elements.next() else {
-            continue;
+    let by_value = copies_by_value(steps);
+    steps
+        .chunk_by(is_same_operation)
+        .find_map(|drain| find_reordering(drain, &by_value))
+}
+
+/// Matches each element of a drain with the earliest copy that can follow the previous elements,
+/// and reports an element for which no copy is left.
+fn find_reordering(
+    drain: &[CollectionStep<'_>],
+    by_value: &BTreeMap<&Value, Copies<'_>>,
+) -> Option<CheckResult> {
+    let mut next_copies: BTreeMap<&Value, usize> = BTreeMap::new();
+    let mut last_enqueued: Option<Element<'_>> = None;
+    for (op, removal) in drain {
+        let value = match op {
+            CollectionOp::Remove(Some(value)) if !value.is_nil() => value,
+            _ => continue,
         };
-        for element in drained_elements {
-            if element.addition.completion_index < last_enqueued.addition.invocation_index {
-                let first = element.value;
-                let second = last_enqueued.value;
-                let summary = format!("{first} was enqueued before {second}, but drained after it");
-                return Some(violation_with_proof(
-                    "reordered",
-                    summary,
-                    None,
-                    &[element, last_enqueued],
-                ));
-            }
-            if element.addition.invocation_index > last_enqueued.addition.invocation_index {
-                last_enqueued = element;
-            }
+        let copies = &by_value[value];
+        let element = |addition| Element {
+            value,
+            addition,
+            removal: Some(removal),
+        };
+        let not_before = last_enqueued.map_or(0, |last| last.addition.invocation_index);
+        let too_early_count = copies
+            .enqueues_by_completion
+            .partition_point(|enqueue| enqueue.completion_index < not_before);
+        let next_copy = next_copies.entry(value).or_insert_with(|| {
+            copies
+                .removed_at
+                .partition_point(|at| *at < removal.invocation_index)
+        });
+        let copy = too_early_count.max(*next_copy);
+        *next_copy = copy + 1;
+
+        let Some(&addition) = copies.enqueues_by_invocation.get(copy) else {
+            let later = last_enqueued?;
+            let earlier = element(copies.enqueues_by_completion[too_early_count.saturating_sub(1)]);
+            let is_unique = |value| by_value[value].enqueues_by_invocation.len() == 1;
+            let summary = if is_unique(value) && is_unique(later.value) {
+                format!(
+                    "{value} was enqueued before {}, but drained after it",
+                    later.value
+                )
+            } else {
+                format!("a drain returned {value} later than the order of the enqueues allows")
+            };
+            return Some(violation_with_proof(
+                "reordered",
+                summary,
+                None,
+                &[earlier, later],
+            ));
+        };
+        if addition.invocation_index >= not_before {
+            last_enqueued = Some(element(addition));
         }
     }
     None

@@ -357,3 +357,26 @@ fn case_count_from_env(default: u64) -> u64 {
         text.parse().expect("ORACLE_CASES is a number")
     })
 }
+
+#[test]
+fn long_drain_with_repeated_elements_must_keep_their_order() {
+    for distinct_count in [2, 7, 79] {
+        let elements = Vec::from_iter((0..80).map(|index| index % distinct_count));
+        let enqueues =
+            Vec::from_iter(elements.iter().map(|element| format!("enqueue {element}"))).join("; ");
+        let verdict_of = |drained: &[i32]| {
+            verdict(
+                "queue",
+                &format!(
+                    "{enqueues}; dequeue nil -> 0; dequeue nil -> 1; drain nil -> {drained:?}"
+                ),
+            )
+        };
+        let mut drained = elements[2..].to_vec();
+        assert_eq!(verdict_of(&drained), Verdict::Valid);
+        drained.swap(40, 41);
+        assert_eq!(verdict_of(&drained), Verdict::Invalid);
+        drained.reverse();
+        assert_eq!(verdict_of(&drained), Verdict::Invalid);
+    }
+}
