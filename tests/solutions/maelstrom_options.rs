@@ -6,6 +6,7 @@
 //! called `main.rs`, Cargo would also treat it as a test of the root package.
 
 mod claims;
+mod contract;
 mod limits;
 mod options;
 mod sentences;

@@ -64,9 +64,17 @@ impl Assessment {
             if let Some(run) = runs_with(Conclusion::NotCounted).find(|run| run.is_valid_in_eddy) {
                 return Assessment::Inconclusive(run.reason());
             }
+            let requirement = if runs
+                .iter()
+                .any(|run| run.warning(WarningKind::NoAimedCrash).is_some())
+            {
+                "a verdict and a crash after an acknowledged write"
+            } else {
+                "a verdict"
+            };
             let runs = counted(runs.len(), "run");
             return Assessment::Inconclusive(format!(
-                "Only {passed_count} of {runs} had a verdict."
+                "Only {passed_count} of {runs} had {requirement}."
             ));
         }
         // If a challenge has partitions, at least one run must actually lose a message to a partition. Otherwise the

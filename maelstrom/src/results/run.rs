@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
 use eddy_harness::host::{Hang, Interrupted, TooManyMessages};
-use eddy_harness::nemesis::count_aimed_crashes;
+use eddy_harness::nemesis::{count_aimed_crashes, describe_file_crashes};
 use eddy_harness::phases::{Recovery, Storm};
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
@@ -81,6 +81,8 @@ pub struct RunResult {
     pub operations: usize,
     /// The number of crashes that were aimed at a write.
     pub aimed_crashes: usize,
+    /// A sentence about each crash that fell just before a change to a file.
+    pub file_crashes: Vec<String>,
     /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
     pub mismatches: usize,
     /// How many requests the nodes refused.
@@ -136,6 +138,7 @@ impl RunResult {
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
             aimed_crashes: count_aimed_crashes(history),
+            file_crashes: describe_file_crashes(history),
             mismatches: count_mismatches(history),
             refusals: Refusals::count(history),
             explanation: results.explanation(),

@@ -4,6 +4,7 @@
 //! seconds of the test, without faults if the node stalled, with two seeds in simulation, and once in real time. If
 //! only the real-time run works, the assessment is inconclusive. If a node hung and that short test decides nothing,
 //! Eddy compares the whole test. A storm or a deadlock is always the nodes' doing, and gets no such check.
+//! Of a swarm or another test that real time cannot repeat, Eddy compares the cluster and the load without faults.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use crate::check::Verdict;
 use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
-use crate::spec::{RunPlan, TestSpec};
+use crate::spec::{RunPlan, TestConfig, TestSpec};
 
 /// The time limit of the real-time check. The limit is short, because users have to wait for the check even when the
 /// bug is in their own node. Most incompatibilities with the simulator show up immediately.
@@ -33,8 +34,13 @@ pub fn explain_simulation_only_failure(
     result: &RunResult,
 ) -> Option<String> {
     let symptom = simulator_symptom(result)?;
+    // In real time, a scaled test takes much longer or loads the machine much more.
+    if spec.config.scales_timers() {
+        return None;
+    }
     spec.monitor.begin("comparing with real time");
-    let mut short_test = shortened_test(spec)?;
+    let spec = &comparable_test(spec);
+    let mut short_test = shortened_test(spec);
     if has_stalled(result) {
         // A stall that needs a fault is the node's doing.
         short_test.config.nemesis = None;
@@ -127,8 +133,9 @@ fn run_in_real_time(test: &TestSpec, seed: Seed) -> Option<Run> {
     plan.run_in_real_time(runner_plan).ok()
 }
 
-/// Returns a version of the test that lasts at most `TIME_LIMIT`, or `None` if the test cannot run in real time.
-fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
+/// Returns the test itself if it is the same with both clocks, and otherwise a plain test without faults.
+fn comparable_test(spec: &TestSpec) -> TestSpec {
+    let mut test = spec.clone();
     let config = &spec.config;
     let is_simulated_only = |name: &String| {
         spec.faults_for(&spec.settings)
@@ -137,13 +144,27 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     };
     if config.swarm
         || config.preempt
-        || config.scales_timers()
         || config.require_failover
         || config.shrunk.is_some()
         || spec.config.faults().iter().any(is_simulated_only)
     {
-        return None;
+        test.commands = None;
+        test.config = TestConfig {
+            simulate: true,
+            swarm: false,
+            crashes: None,
+            preempt: false,
+            require_failover: false,
+            shrunk: None,
+            nemesis: None,
+            ..test.config
+        };
     }
+    test
+}
+
+/// Returns a version of the test that lasts at most `TIME_LIMIT`.
+fn shortened_test(spec: &TestSpec) -> TestSpec {
     let mut short_test = spec.clone();
     short_test.settings.time_limit = spec.settings.time_limit.min(TIME_LIMIT);
     let time_fraction = short_test
@@ -153,7 +174,7 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     short_test.message_limit = spec
         .message_limit
         .map(|limit| (time_fraction * limit as f64) as u64);
-    Some(short_test)
+    short_test
 }
 
 fn crashes_or_stalls(run: &Run) -> bool {

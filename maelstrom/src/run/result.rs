@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
+use eddy_harness::nemesis::describe_file_crashes;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::trace::MessageTable;
@@ -159,6 +160,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
     let result = if let Some(failure) = run.failure() {
         RunResult {
             warnings: run.warnings().to_vec(),
+            file_crashes: describe_file_crashes(run.history()),
             ..RunResult::from_failure(failure)
         }
     } else {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Error, Result};
 use eddy_harness::host::{
-    BuildTool, Event, Host, RecentOutput, StderrLine, TimerScale, TooManyMessages,
+    BuildTool, CrashPoint, Event, Host, RecentOutput, StderrLine, TimerScale, TooManyMessages,
 };
 use eddy_harness::stacks::{Dump, Exception};
 
@@ -89,6 +89,18 @@ impl<H: Host> Host for ScaledHost<H> {
 
     fn resume(&mut self, node: usize) -> Result<()> {
         self.inner.resume(node)
+    }
+
+    fn has_changed_files(&self, node: usize) -> bool {
+        self.inner.has_changed_files(node)
+    }
+
+    fn set_crash_point(&mut self, node: usize, point: Option<CrashPoint>) {
+        self.inner.set_crash_point(node, point);
+    }
+
+    fn halted_before(&self, node: usize) -> Option<String> {
+        self.inner.halted_before(node)
     }
 
     fn is_real_time(&self) -> bool {

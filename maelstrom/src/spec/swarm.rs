@@ -3,7 +3,7 @@
 //!
 //! | the seed chooses | from |
 //! |---|---|
-//! | the number of nodes | 2 to `--node-count` (5 by default) |
+//! | the number of nodes | 2, or 3 with `--require-failover`, to `--node-count` (5 by default) |
 //! | the clients per node | 1 to as many as `--concurrency` gives each node |
 //! | the latency | a constant, uniform or exponential distribution with a mean of up to `--latency` (100 ms if that is 0) |
 //! | the faults | those in `--nemesis`; by default `partition`, `one-way`, `loss`, `duplication`, `delay`, `kill`, `pause` and `clock-skew` |
@@ -18,8 +18,8 @@
 //!
 //! With `--crashes`, every seed has all nodes, and the adversary's crashes and partitions are the only faults.
 
-use super::TestSpec;
-use crate::simulation::{FaultKind, Swarm};
+use super::{TestConfig, TestSpec};
+use crate::simulation::{ADVERSARY_LATENCY_MAX, FaultKind, Swarm};
 use crate::workload::Settings;
 
 /// The fraction of a swarm's runs that use the *adversary*, a nemesis that chooses faults by watching the run.
@@ -27,6 +27,62 @@ use crate::workload::Settings;
 /// This fraction applies if `--nemesis` lists both the adversary and random network faults. If the option lists the
 /// adversary but no random network faults, every run uses the adversary.
 const ADVERSARY_SEED_FRACTION: f64 = 0.5;
+
+impl TestConfig {
+    /// Returns a warning for each of the user's options that a swarm replaces with a choice of its own. The swarm of a
+    /// challenge may use the adversary without being asked to.
+    pub fn options_overridden_by_swarm(&self, is_challenge: bool) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if !self.swarm {
+            return warnings;
+        }
+        if self.crashes.is_some() || self.adversary().is_some() || is_challenge {
+            let runs = match self.crashes {
+                Some(_) => "runs with --crashes",
+                None => "runs with the adversary",
+            };
+            let latency_max = ADVERSARY_LATENCY_MAX.as_millis() as u64;
+            if let Some(latency) = self.latency
+                && latency > latency_max
+            {
+                warnings.push(format!(
+                    "--latency {latency} is lowered to at most {latency_max} ms in {runs}"
+                ));
+            }
+            // A command that replays one seed repeats the rate that Eddy chose.
+            let may_be_replay = !is_challenge && self.seed.is_some();
+            if let Some(rate) = self.rate
+                && rate > 0.0
+                && !may_be_replay
+            {
+                warnings.push(format!(
+                    "--rate {rate} is not used in most {runs}, which send their own requests"
+                ));
+            }
+        }
+        let sampled_options = [
+            ("--latency 0", self.latency == Some(0), "the latency"),
+            (
+                "--latency-dist",
+                self.latency_dist.is_some(),
+                "the distribution",
+            ),
+            (
+                "--nemesis-interval",
+                self.nemesis_interval.is_some(),
+                "when its faults occur",
+            ),
+        ];
+        for (option, is_given, choice) in sampled_options {
+            if is_given {
+                warnings.push(format!(
+                    "a swarm overrides {option}: each seed chooses {choice}"
+                ));
+            }
+        }
+        warnings
+    }
+}
 
 impl TestSpec {
     /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`. If that option is
@@ -71,8 +127,11 @@ impl TestSpec {
             self.workload.validate(&settings).is_ok()
         };
         // Use at least two nodes if possible. A single node replicates nothing, and a solution designed for a cluster
-        // might not work with only one node.
-        let nodes_min = (2..nodes_max).find(can_run).unwrap_or(nodes_max);
+        // might not work with only one node. A failover needs three.
+        let smallest_cluster = if self.config.require_failover { 3 } else { 2 };
+        let nodes_min = (smallest_cluster..nodes_max)
+            .find(can_run)
+            .unwrap_or(nodes_max);
         let allowed_kinds = self.swarm_fault_kinds();
         let mut excluded_kinds = FaultKind::ALL.to_vec();
         excluded_kinds.retain(|kind| !allowed_kinds.contains(kind));

@@ -10,14 +10,20 @@ pub(super) fn survived_count(runs: &[RunResult]) -> usize {
     passed(runs).map(|run| run.aimed_crashes).sum()
 }
 
-/// Returns a sentence about the crashes that the program survived. `budget` is the value of `--crashes`.
+/// Returns two lines about the crashes that the program survived. `budget` is the value of `--crashes`.
 pub(super) fn summary(runs: &[RunResult], budget: u64) -> String {
     let crashes = match survived_count(runs) {
         1 => "1 aimed crash".to_owned(),
         count => format!("{count} aimed crashes"),
     };
+    let file_crashes = match passed(runs).map(|run| run.file_crashes.len()).sum() {
+        0 => "No crash".to_owned(),
+        1 => "1 crash".to_owned(),
+        count => format!("{count} crashes"),
+    };
     format!(
-        "The program survived {crashes} in {}. At most {} crashed in each run.",
+        "The program survived {crashes} in {}. At most {} crashed in each run.\n\
+         {file_crashes} interrupted a node while it changed its files.",
         counted(passed(runs).count(), "run"),
         counted(budget as usize, "node")
     )

@@ -194,6 +194,9 @@ impl SwarmReport<'_> {
             remarks.push(details);
         }
         remarks.extend(detail_lines(run));
+        if !run.file_crashes.is_empty() {
+            remarks.push(wrap_text(&run.file_crashes.join(" "), ""));
+        }
         for kind in [WarningKind::StackTrace, WarningKind::ReplayDiffers] {
             if let Some(warning) = run.warning(kind) {
                 remarks.push(wrap_text(&format!("warning: {warning}"), ""));

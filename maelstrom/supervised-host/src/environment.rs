@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use eddy_supervisor::Supervisor;
@@ -90,6 +90,11 @@ impl Sandbox {
     }
 }
 
+/// Returns the path at which a node sees its data directory.
+pub(super) fn data_directory(directory_name: &str) -> PathBuf {
+    Path::new(DATA_MOUNT_POINT).join(directory_name)
+}
+
 /// Returns the command that starts a node. `directory_name` identifies the node's data directory. This command lets
 /// Python write to its bytecode cache, whereas `replayable_command` disables such writes.
 pub(super) fn command_with_caching(
@@ -98,11 +103,7 @@ pub(super) fn command_with_caching(
 ) -> std::process::Command {
     // The argument `true` asks the node to report its internal state. Reporting takes no virtual time, so it is always
     // enabled.
-    let mut node_cmd = node_command(
-        &command.program,
-        &Path::new(DATA_MOUNT_POINT).join(directory_name),
-        true,
-    );
+    let mut node_cmd = node_command(&command.program, &data_directory(directory_name), true);
     node_cmd
         .args(&command.arguments)
         .env("TMPDIR", TEMP_MOUNT_POINT);

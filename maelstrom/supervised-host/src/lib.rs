@@ -25,8 +25,8 @@ use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
-    Build, BuildTool, Cancellation, Command, Debuggers, Event, Hang, Host, Interrupts, Outputs,
-    RecentOutput, SHELL_HINT, StderrLine, TimerScale, TooManyMessages, file_names,
+    Build, BuildTool, Cancellation, Command, CrashPoint, Debuggers, Event, Hang, Host, Interrupts,
+    Outputs, RecentOutput, SHELL_HINT, StderrLine, TimerScale, TooManyMessages, file_names,
     raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
@@ -34,7 +34,7 @@ use eddy_harness::net::parse_line;
 use eddy_harness::seed::Seed;
 use eddy_harness::stacks::{Dump, Exception, Obstacle};
 use eddy_harness::text::cut_off;
-use environment::{Sandbox, replayable_command};
+use environment::{Sandbox, data_directory, replayable_command};
 use process::{Process, start_time};
 use warm_up::warm_up;
 
@@ -245,6 +245,7 @@ impl SupervisedHost {
                 report: self.outputs.exit_report(index, status, hint.as_deref()),
             }
         });
+        let halt_event = guest.halted_before().map(|_| Event::Woken);
         if exit_event.is_some() {
             node.process = None;
         }
@@ -257,8 +258,12 @@ impl SupervisedHost {
             return Err(TooManyMessages { limit, at: now }.into());
         }
         let line_event = |line| Event::Line { node: index, line };
-        self.events
-            .extend(lines.into_iter().map(line_event).chain(exit_event));
+        self.events.extend(
+            lines
+                .into_iter()
+                .map(line_event)
+                .chain(exit_event.or(halt_event)),
+        );
         Ok(())
     }
 
@@ -361,6 +366,7 @@ impl Host for SupervisedHost {
             })
         })?;
         guest.set_clock_offset(node.clock_offset_ms);
+        guest.watch_directory(data_directory(&node.file_name));
         node.process = Some(Process::new(guest, seed, start_time));
         Ok(())
     }
@@ -434,6 +440,30 @@ impl Host for SupervisedHost {
     fn resume(&mut self, node: usize) -> Result<()> {
         self.running_process(node)?.is_paused = false;
         Ok(())
+    }
+
+    fn has_changed_files(&self, node: usize) -> bool {
+        self.nodes[node]
+            .process
+            .as_ref()
+            .is_some_and(|process| process.guest.has_changed_directory())
+    }
+
+    fn set_crash_point(&mut self, node: usize, point: Option<CrashPoint>) {
+        let Some(process) = &mut self.nodes[node].process else {
+            return;
+        };
+        match point {
+            Some(point) => process
+                .guest
+                .halt_after(point.rearrangements, point.changes),
+            None => process.guest.cancel_halt(),
+        }
+    }
+
+    fn halted_before(&self, node: usize) -> Option<String> {
+        let process = self.nodes[node].process.as_ref()?;
+        process.guest.halted_before().map(str::to_owned)
     }
 
     fn set_clock_offset(&mut self, node: usize, offset_ms: i64) {

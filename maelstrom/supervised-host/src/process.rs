@@ -88,9 +88,9 @@ impl Process {
     }
 
     /// Returns the time at which the process should run next, which may be in the past. Returns `None` if the process
-    /// is paused. Also returns `None` if no wakeup is scheduled and no input is pending.
+    /// is paused or has halted. Also returns `None` if no wakeup is scheduled and no input is pending.
     pub(super) fn next_wake(&self) -> Option<Duration> {
-        if self.is_paused {
+        if self.is_paused || self.guest.halted_before().is_some() {
             return None;
         }
         let wake_times = self.guest.next_wake().into_iter().chain(self.input_due_at);

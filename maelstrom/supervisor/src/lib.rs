@@ -41,7 +41,7 @@ mod error;
 )]
 mod platform;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -242,6 +242,37 @@ impl Guest {
     /// A later run may find what the guest created, and behave differently.
     pub fn has_created_real_files(&self) -> bool {
         self.0.has_created_real_files()
+    }
+
+    /// Watches the guest's changes to the files below `guest_path`, which must be in a mounted directory.
+    #[doc(hidden)]
+    pub fn watch_directory(&mut self, guest_path: PathBuf) {
+        self.0.watch_directory(guest_path);
+    }
+
+    /// Returns whether the guest has tried to change a file in the [watched](Guest::watch_directory) directory.
+    #[doc(hidden)]
+    pub fn has_changed_directory(&self) -> bool {
+        self.0.has_changed_directory()
+    }
+
+    /// Halts all threads just before a change to the watched directory. The guest may first create, truncate, rename or
+    /// remove files `rearrangements` times, and then make `changes` more changes, writes included.
+    #[doc(hidden)]
+    pub fn halt_after(&mut self, rearrangements: u32, changes: u32) {
+        self.0.halt_after(rearrangements, changes);
+    }
+
+    /// Undoes [`halt_after`](Guest::halt_after). A guest that has halted continues.
+    #[doc(hidden)]
+    pub fn cancel_halt(&mut self) {
+        self.0.cancel_halt();
+    }
+
+    /// If the guest has halted, returns what it was about to do, such as `write to "log"`.
+    #[doc(hidden)]
+    pub fn halted_before(&self) -> Option<&str> {
+        self.0.halted_before()
     }
 
     /// Returns the real IDs of the guest's live processes, oldest first.

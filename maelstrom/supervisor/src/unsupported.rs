@@ -3,7 +3,7 @@
 //! never be called.
 
 use std::env::consts::{ARCH, OS};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -95,6 +95,26 @@ impl Guest {
     }
 
     pub fn has_created_real_files(&self) -> bool {
+        match *self {}
+    }
+
+    pub fn watch_directory(&mut self, _: PathBuf) {
+        match *self {}
+    }
+
+    pub fn has_changed_directory(&self) -> bool {
+        match *self {}
+    }
+
+    pub fn halt_after(&mut self, _: u32, _: u32) {
+        match *self {}
+    }
+
+    pub fn cancel_halt(&mut self) {
+        match *self {}
+    }
+
+    pub fn halted_before(&self) -> Option<&str> {
         match *self {}
     }
 

@@ -1,11 +1,14 @@
 //! Tests `eddy test --crashes` on real programs, and which kills excuse lost transactions.
 
 use std::fs;
+use std::process::Command;
 
 use tempfile::TempDir;
+use test_support::contract;
 
 use crate::comparing::{
-    can_simulate, create_test_directory, run_eddy, run_eddy_json, write_python_program,
+    can_simulate, create_test_directory, eddy_command, run_eddy, run_eddy_json,
+    write_python_program,
 };
 
 /// A node of txn-list-append without any replication. With the argument `disk`, it stores its lists before it replies.
@@ -124,4 +127,84 @@ fn impossible_search_is_refused() {
         let error = run_eddy(&dir, &format!("test {options} --bin /bin/sh"), 254);
         assert!(error.contains(expected), "{options}: {error}");
     }
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn each_mistake_in_a_log_is_found_and_a_correct_log_survives() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    write_python_program(&dir, "node", include_str!("crashes/store.py"));
+    let search = "test lin-kv --bin node --crashes 1 --node-count 1";
+    for mistake in ["cas", "early-reply", "torn", "compaction", "recovery"] {
+        let output = run_eddy(&dir, &format!("{search} --seeds 60 -- {mistake}"), 1);
+        assert!(output.contains("NOT SOLVED"), "{mistake}: {output}");
+        let names_the_change = output.contains("crashed just before it could");
+        assert!(names_the_change || mistake == "cas", "{mistake}: {output}");
+    }
+    let output = run_eddy(&dir, &format!("{search} --seeds 6 -- none"), 0);
+    assert!(output.contains("crashes interrupted a node"), "{output}");
+}
+
+#[test]
+#[ignore = "needs Go and ptrace"]
+fn node_with_a_goroutine_per_line_survives_restarts_whatever_its_init_waits_for() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    fs::write(
+        dir.path().join("counter.go"),
+        include_str!("crashes/counter.go"),
+    )
+    .unwrap();
+    let build = Command::new("go")
+        .args(["build", "counter.go"])
+        .current_dir(&dir)
+        .status();
+    let Ok(status) = build else {
+        return eddy_harness::skip::skipped("go");
+    };
+    assert!(status.success());
+    run_eddy(&dir, "test 4 --bin counter --crashes 1 --seeds 4", 0);
+
+    let schedule = r#"{"at":1,"do":"kill","node":"n0"}
+                      {"at":1,"do":"kill","node":"n1"}
+                      {"at":1,"do":"restart","node":"n0"}
+                      {"at":1,"do":"restart","node":"n1"}
+                      {"at":1,"do":"request","node":"n1","body":{"type":"read"}}
+                      {"at":7,"do":"kill","node":"n1"}
+                      {"at":7,"do":"restart","node":"n1"}
+                      {"at":7,"do":"pause","node":"n1"}
+                      {"at":19,"do":"resume","node":"n1"}"#;
+    fs::write(dir.path().join("restarts.jsonl"), schedule).unwrap();
+    for awaited in ["service", "reply", "greeting", "heartbeat"] {
+        let command = format!(
+            "test --simulate -w g-counter --bin counter --node-count 2 --latency 20 --time-limit 20 --seed 1 \
+             --schedule restarts.jsonl -- {awaited}"
+        );
+        run_eddy(&dir, &command, 0);
+        let log = fs::read_to_string(dir.path().join("store/latest/messages.jsonl")).unwrap();
+        assert_eq!(contract::check("g-counter", &log), Ok(()), "{awaited}");
+    }
+}
+
+#[test]
+fn options_that_a_search_overrides_are_reported() {
+    let dir = create_test_directory();
+    let stderr = |options: &str| {
+        let output = eddy_command(&dir, &format!("test 4 --bin missing {options}")).output();
+        String::from_utf8(output.unwrap().stderr).unwrap()
+    };
+    for (options, expected) in [
+        ("--crashes 1 --latency 500", "lowered to at most 25 ms"),
+        ("--crashes 1 --rate 500", "--rate 500 is not used"),
+        ("--swarm --latency 0", "overrides --latency 0"),
+        ("--swarm --latency-dist uniform", "overrides --latency-dist"),
+    ] {
+        assert!(stderr(options).contains(expected), "{options}");
+    }
+    assert!(!stderr("--crashes 1 --latency 25").contains("warning"));
 }

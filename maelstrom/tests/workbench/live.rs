@@ -143,7 +143,7 @@ fn idle_cluster_keeps_running_and_warns_about_an_unchecked_request() {
     assert_eq!(http_request(&cluster.base_url, "GET", "%ff", "", "").0, 404);
     cluster.interrupt();
     let text = cluster.wait_for_exit();
-    assert!(text.contains("the checkers do not count it"), "{text}");
+    assert!(text.contains("no checker counts the request"), "{text}");
 }
 
 /// A browser opens at most six connections per server. If each tab kept a connection open, the ninth tab in this test

@@ -3,6 +3,8 @@
 pub mod attack;
 pub mod book_module;
 pub mod conditions;
+#[doc(hidden)]
+pub mod contract;
 pub mod controlled_node;
 pub mod markdown;
 #[doc(hidden)]

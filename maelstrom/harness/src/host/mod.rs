@@ -7,6 +7,7 @@
 //! therefore works the same way with every host.
 
 mod build_tool;
+mod crash_point;
 mod file_name;
 mod hang;
 mod message_limit;
@@ -27,6 +28,8 @@ use anyhow::Result;
 use crate::stacks::{Dump, Exception};
 #[doc(hidden)]
 pub use build_tool::BuildTool;
+#[doc(hidden)]
+pub use crash_point::CrashPoint;
 pub use file_name::file_names;
 #[doc(hidden)]
 pub use hang::Hang;
@@ -77,7 +80,8 @@ pub enum Event {
     },
     /// [`Host::wait`] reached its deadline.
     TimeReached,
-    /// [`Host::wait`] returned early. Either another thread woke the host, or a node wrote new lines to stderr.
+    /// [`Host::wait`] returned early. Another thread woke the host, a node wrote new lines to stderr, or a node
+    /// reached its crash point.
     Woken,
 }
 
@@ -167,6 +171,23 @@ pub trait Host {
     ///
     /// Returns an error if the node is not running.
     fn resume(&mut self, node: usize) -> Result<()>;
+
+    /// Returns whether the host has seen a node's current process change its data directory.
+    #[doc(hidden)]
+    fn has_changed_files(&self, _node: usize) -> bool {
+        false
+    }
+
+    /// Makes a node's current process halt at `point`, so that it can be killed there. `None` lets it continue. Hosts
+    /// that cannot see changes to files ignore this call.
+    #[doc(hidden)]
+    fn set_crash_point(&mut self, _node: usize, _point: Option<CrashPoint>) {}
+
+    /// If a node has halted at its crash point, returns what it was about to do, such as `write to log`.
+    #[doc(hidden)]
+    fn halted_before(&self, _node: usize) -> Option<String> {
+        None
+    }
 
     /// Returns `true` if the host runs in real time, and `false` if it runs in virtual time. Virtual time skips ahead
     /// whenever all nodes are idle.

@@ -28,7 +28,7 @@ pub(crate) use adversary::{
     Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request, numbers_in,
 };
 #[doc(hidden)]
-pub use adversary::{Moves, count_aimed_crashes};
+pub use adversary::{Moves, count_aimed_crashes, describe_file_crashes};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
 pub(crate) use partition::{Blocked, end_partition};

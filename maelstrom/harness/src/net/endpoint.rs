@@ -31,6 +31,8 @@ pub(super) struct Endpoint {
     /// The client operations that may have influenced this endpoint. Killing a node does not clear this field, because
     /// the node may have persisted the effects of those operations.
     pub(super) causal_past: CausalPast,
+    /// The ID of the first message after the latest restart, or 0 if there was none.
+    pub restart_message_id: u64,
 }
 
 /// The state of an endpoint's message pump. The *pump* is the loop that takes messages from the inbox and delivers them

@@ -29,13 +29,14 @@ mod journal;
 mod latency;
 mod message;
 pub mod message_log;
+mod restart;
 
 #[cfg(test)]
 mod tests;
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -94,6 +95,8 @@ pub struct Net {
     is_intercepting: bool,
     /// The number of bytes sent since the network last measured the total size of all queued messages.
     unmeasured_bytes: usize,
+    /// The restarted nodes whose setup is not complete.
+    setups: BTreeMap<EndpointId, restart::PendingSetup>,
 }
 
 impl Net {
@@ -117,6 +120,7 @@ impl Net {
             in_flight: None,
             is_intercepting: false,
             unmeasured_bytes: 0,
+            setups: BTreeMap::new(),
         }
     }
 
@@ -152,6 +156,7 @@ impl Net {
             inbox: BinaryHeap::new(),
             pump,
             causal_past: CausalPast::default(),
+            restart_message_id: 0,
         });
         id
     }
@@ -303,6 +308,9 @@ impl Net {
         if let Some(log) = &mut self.journal.log {
             log.write_send(now, &message, operation);
         }
+        if self.role(dest) == Role::Node {
+            self.note_message_to_peer(now, writer);
+        }
         let mut latency = self.sample_latency(traffic_kind);
         let is_between_nodes =
             src != dest && self.role(src) == Role::Node && self.role(dest) == Role::Node;
@@ -381,8 +389,8 @@ impl Net {
         }
     }
 
-    /// Marks a restarted node as up. As on a real network, messages that are still in flight reach the node's new
-    /// process.
+    /// Marks a restarted node as up. As on a real network, the messages of peers that are still in flight reach the
+    /// node's new process.
     ///
     /// This method does not run the pump. The pump next runs when the node's `init` request is sent, so `init` arrives
     /// before the older messages.
@@ -393,6 +401,7 @@ impl Net {
             .partition(|envelope| envelope.deadline > now);
         endpoint.inbox = pending.into();
         endpoint.pump = Pump::Ready;
+        endpoint.restart_message_id = self.next_id;
         for envelope in lost {
             let id = envelope.message.id;
             self.journal.log_fate(now, id, Fate::ReceiverDown);
@@ -414,6 +423,7 @@ impl Net {
             next_pump_wakeup,
             next_in_flight_arrival,
             next_dropped_message_arrival,
+            self.next_release().map(|(at, _)| at),
         ]
         .into_iter()
         .flatten()
@@ -422,6 +432,7 @@ impl Net {
 
     /// Returns the next message that has arrived by `now`, with its receiver.
     pub fn next_delivery(&mut self, now: Duration) -> Option<(EndpointId, Message)> {
+        self.release_due_messages(now);
         if self.ready_messages.is_empty() {
             self.deliver_next_due(now);
         }
@@ -551,6 +562,9 @@ impl Net {
     }
 
     fn record_arrival(&mut self, now: Duration, id: EndpointId, message: Message) {
+        let Some(message) = self.admit(now, message) else {
+            return;
+        };
         let traffic_kind = self.traffic_kind(&message);
         self.journal
             .record(EventKind::Receive, now, &message, traffic_kind);

@@ -62,6 +62,8 @@ pub(crate) struct Calls {
     timed_out: BTreeMap<(EndpointId, u64), Duration>,
     /// The earliest timeout among the calls that have received a late reply since a phase last took this value.
     pub earliest_answered_timeout: Option<Duration>,
+    /// The idle client of each node and [session](crate::workload::Workload::session), with its last `msg_id`.
+    sessions: BTreeMap<(usize, String), (EndpointId, u64)>,
     /// The number in the name of the next client, such as 3 for `c3`.
     pub next_client_number: usize,
 }
@@ -79,7 +81,7 @@ impl Calls {
         );
     }
 
-    fn close(&mut self, client: EndpointId) -> (Call, Purpose) {
+    pub(super) fn close(&mut self, client: EndpointId) -> (Call, Purpose) {
         let (call, purpose) = self
             .by_client
             .remove(&client)
@@ -99,7 +101,7 @@ impl Calls {
         call
     }
 
-    fn set_deadline(&mut self, client: EndpointId, deadline: Duration) {
+    pub(super) fn set_deadline(&mut self, client: EndpointId, deadline: Duration) {
         let old_deadline = std::mem::replace(&mut self.pending(client).deadline, deadline);
         self.by_deadline.remove(&(old_deadline, client));
         self.by_deadline.insert((deadline, client));
@@ -132,20 +134,6 @@ impl Calls {
     /// Returns the client that is waiting for this node's reply to `init`.
     pub(super) fn init_client(&self, node: usize) -> Option<EndpointId> {
         self.init_clients.get(&node).copied()
-    }
-
-    /// Cancels the pending `init` request of a node, and returns the client that sent it.
-    pub(super) fn cancel_init(&mut self, node: usize) -> Option<EndpointId> {
-        let client = self.init_client(node)?;
-        self.close(client);
-        Some(client)
-    }
-
-    /// Moves the deadline of a node's pending `init` request, if it has one.
-    pub(super) fn set_init_deadline(&mut self, node: usize, deadline: Duration) {
-        if let Some(client) = self.init_client(node) {
-            self.set_deadline(client, deadline);
-        }
     }
 
     /// Makes every pending operation expire by `deadline`, in host time. An earlier deadline stays unchanged.
@@ -184,7 +172,11 @@ pub(super) enum Purpose {
     /// worker executes one operation at a time.
     Operation(usize),
     /// The call is a phase's own request, which is not an operation.
-    Request { timeout: Duration, on_end: OnEnd },
+    Request {
+        timeout: Duration,
+        session: Option<String>,
+        on_end: OnEnd,
+    },
     /// The call is part of an operation in a [recorded](super::Recorded) run, whose history has the outcome already.
     Recorded {
         /// The history index of the operation's invocation.
@@ -232,15 +224,27 @@ impl Runner<'_> {
     }
 
     /// Sends a request that is not an operation of the workload. `on_end` receives the reply or the timeout.
+    ///
+    /// The request comes from a new client, unless the node has served the previous request of the same `session`.
     pub fn request(
         &mut self,
         node: usize,
+        session: Option<String>,
         body: Json,
         timeout: Duration,
         on_end: impl FnOnce(&mut Runner<'_>, CallOutcome) + 'static,
     ) {
         let on_end = Box::new(on_end);
-        self.call_once(node, body, Purpose::Request { timeout, on_end });
+        let (client, last_msg_id) = session
+            .clone()
+            .and_then(|session| self.calls.sessions.remove(&(node, session)))
+            .unwrap_or_else(|| (self.open_client(), 0));
+        let purpose = Purpose::Request {
+            timeout,
+            session,
+            on_end,
+        };
+        self.call(client, node, body, last_msg_id + 1, purpose);
     }
 
     /// Opens a client for each node, and sends the workload's setup requests, such as `topology`.
@@ -521,9 +525,19 @@ impl Runner<'_> {
                 self.replies.record(&call, is_reply, self.now());
                 Ok(())
             }
-            Purpose::Request { on_end, .. } => {
+            Purpose::Request {
+                session, on_end, ..
+            } => {
                 self.replies.record(&call, is_reply, self.now());
-                self.net.unregister(client);
+                if let Some(session) = session
+                    && is_reply
+                {
+                    self.calls
+                        .sessions
+                        .insert((node, session), (client, call.msg_id));
+                } else {
+                    self.net.unregister(client);
+                }
                 on_end(self, outcome);
                 Ok(())
             }

@@ -8,9 +8,7 @@ use anyhow::Result;
 use super::Runner;
 use super::quote::{PROBLEM_CHARS_MAX, quote};
 use crate::host::BuildTool;
-use crate::net::{
-    Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
-};
+use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_line, with_escapes};
 use crate::observer::{Endpoint, Event, Transit};
 use crate::text::shortened;
 use crate::warning::WarningKind;
@@ -56,8 +54,14 @@ impl Runner<'_> {
     ) -> Result<()> {
         self.notify_of_delivery(now, receiver, &message);
         match self.net.role(receiver) {
-            Role::Node => self.deliver_to_node(receiver.index(), message),
+            Role::Node => {
+                if self.nodes.states[receiver.index()].accepts(&message) {
+                    self.write_to_node(receiver.index(), message);
+                }
+            }
             Role::Service => match self.services.handle(&message, &self.net) {
+                // The request takes effect, but the process that would get the reply is gone.
+                Ok(_) if self.net.precedes_restart(&message, message.src) => {}
                 Ok(reply) => self.send(None, receiver, [receiver, message.src], body_text(&reply)),
                 Err(text) => {
                     self.warn_about(message.writer, WarningKind::BadServiceRequest, &text);
@@ -89,26 +93,6 @@ impl Runner<'_> {
             id,
             role: self.net.role(id),
             name: self.net.name(id),
-        }
-    }
-
-    /// Delivers a message to a node, or holds the message back if the node is restarting. A message is never held back
-    /// if it is a reply or comes from a service such as `lin-kv`. The node may need such a message before it can reply
-    /// to `init`.
-    fn deliver_to_node(&mut self, node: usize, message: Message) {
-        if !self.nodes.states[node].accepts(&message) {
-            return;
-        }
-        let is_from_service = self.net.role(message.src) == Role::Service;
-        match &mut self.nodes.states[node].restart {
-            Some(restart)
-                if restart.client != message.src
-                    && !is_from_service
-                    && !is_reply(&message.body) =>
-            {
-                restart.held_messages.push(message);
-            }
-            _ => self.write_to_node(node, message),
         }
     }
 

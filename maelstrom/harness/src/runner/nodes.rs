@@ -2,7 +2,7 @@
 //!
 //! Some workloads send each node a *setup request*, such as `topology`, right after `init`. At the start of a run, no
 //! other request reaches a node until the node has replied to the setup request. Nodes rely on that order. After a
-//! restart, the runner therefore holds back other requests until the node has completed its setup again.
+//! restart, the network therefore holds back other messages until the node has completed its setup again.
 
 use std::time::Duration;
 
@@ -20,8 +20,8 @@ use crate::observer::Event;
 use crate::warning::WarningKind;
 use crate::workload::SetUp;
 
-/// The timeout for `init` while a node is paused. It is longer than any run, so a paused node never times out.
-const PAUSED_INIT_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
+/// The timeout for a step of the setup while a node is paused. It is longer than any run, so a paused node never times out.
+const PAUSED_SETUP_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
 
 /// The state of all nodes.
 pub(crate) struct Nodes {
@@ -40,7 +40,7 @@ pub(crate) struct Nodes {
 #[derive(Default)]
 pub(super) struct Node {
     is_down: bool,
-    pub restart: Option<PendingRestart>,
+    has_restarted: bool,
     pub symptoms: Symptoms,
     /// The client that sent the latest `init`.
     init_client: Option<EndpointId>,
@@ -60,14 +60,6 @@ impl Node {
     }
 }
 
-/// The state of a restarted node whose setup is not complete yet.
-pub(super) struct PendingRestart {
-    /// The client that is waiting for the node's reply to `init` or to the setup request. This client's messages are
-    /// never held back.
-    pub client: EndpointId,
-    pub held_messages: Vec<Message>,
-}
-
 impl Nodes {
     pub(super) fn new(names: &[String], init_timeout: Duration) -> Nodes {
         Nodes {
@@ -84,6 +76,10 @@ impl Nodes {
     pub fn is_down(&self, node: usize) -> bool {
         self.states[node].is_down
     }
+
+    pub fn has_restarted(&self, node: usize) -> bool {
+        self.states[node].has_restarted
+    }
 }
 
 impl Runner<'_> {
@@ -93,17 +89,33 @@ impl Runner<'_> {
         let names = &self.nodes.names_json;
         let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{names},"msg_id":1}}"#);
         let client = self.open_client();
-        let needs_setup = self.nodes.is_setup_complete && self.setup_for_restart(node).is_some();
+        let has_restarted = self.nodes.is_setup_complete;
+        if has_restarted {
+            self.await_setup(node, client, self.nodes.init_timeout);
+        }
         self.nodes.states[node] = Node {
-            restart: needs_setup.then(|| PendingRestart {
-                client,
-                held_messages: Vec::new(),
-            }),
+            has_restarted,
             init_client: Some(client),
             awaits_init: true,
             ..Node::default()
         };
         self.call_encoded(client, node, body.into(), 1, Purpose::Init);
+    }
+
+    /// Holds back the messages for a restarted node until it answers `client`, for which it has `timeout`. If it has not
+    /// answered after half of that time, it may be waiting for its peers, whose messages then arrive.
+    fn await_setup(&mut self, node: usize, client: EndpointId, timeout: Duration) {
+        let peers_wait_until = self.host.now() + timeout / 2;
+        self.net
+            .await_setup(EndpointId::of_node(node), client, peers_wait_until);
+    }
+
+    /// Gives a restarted node `timeout` from now on for the current step of its setup, if there is one.
+    fn reset_setup_timeout(&mut self, node: usize, timeout: Duration) {
+        if let Some(client) = self.net.setup_client(EndpointId::of_node(node)) {
+            self.calls.set_deadline(client, self.host.now() + timeout);
+            self.await_setup(node, client, timeout);
+        }
     }
 
     fn setup_for_restart(&self, node: usize) -> Option<SetUp> {
@@ -131,31 +143,27 @@ impl Runner<'_> {
         result: Result<()>,
     ) -> Result<()> {
         if let Err(problem) = result {
-            self.end_restart_if_waiting_on(node, client);
             if !self.nodes.may_fail {
                 return Err(problem);
             }
             self.show_warning(&format!("{problem:#}"));
-        } else if self.nodes.states[node].restart.is_some()
+        } else if self.nodes.has_restarted(node)
             && let Some(setup) = self.setup_for_restart(node)
         {
             let client = self.open_client();
-            if let Some(restart) = &mut self.nodes.states[node].restart {
-                restart.client = client;
-            }
+            self.await_setup(node, client, self.request_timeout());
             self.call(client, node, setup.request, 1, Purpose::Notification);
         }
+        self.end_restart_if_waiting_on(node, client);
         Ok(())
     }
 
     /// Handles the end of a request from `client` to `node`. If the node's restart was waiting for that request, marks
     /// the restart as complete and delivers the held messages.
     pub(super) fn end_restart_if_waiting_on(&mut self, node: usize, client: EndpointId) {
-        let restart = &mut self.nodes.states[node].restart;
-        if let Some(restart) = restart.take_if(|restart| restart.client == client) {
-            for message in restart.held_messages {
-                self.write_to_node(node, message);
-            }
+        let node = EndpointId::of_node(node);
+        if self.net.setup_client(node) == Some(client) {
+            self.net.end_setup(self.host.now(), node);
         }
     }
 
@@ -270,13 +278,11 @@ impl Runner<'_> {
             Action::Restart(node) if self.nodes.is_down(node) => self.restart(node),
             Action::Pause(node) if !self.nodes.is_down(node) => {
                 self.nodes.pauses += 1;
-                self.calls
-                    .set_init_deadline(node, self.host.now() + PAUSED_INIT_TIMEOUT);
+                self.reset_setup_timeout(node, PAUSED_SETUP_TIMEOUT);
                 self.host.pause(node)
             }
             Action::Resume(node) if !self.nodes.is_down(node) => {
-                self.calls
-                    .set_init_deadline(node, self.host.now() + self.nodes.init_timeout);
+                self.reset_setup_timeout(node, self.nodes.init_timeout);
                 self.host.resume(node)
             }
             Action::Request(node, request) if !self.nodes.is_down(node) => {
@@ -312,15 +318,20 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Records that a node is down, cancels its pending `init`, and disconnects it from the network.
+    /// Records that a node is down, cancels its setup, and disconnects it from the network.
     fn mark_node_down(&mut self, node: usize) {
-        let state = &mut self.nodes.states[node];
-        state.is_down = true;
-        state.restart = None;
+        self.nodes.states[node].is_down = true;
         self.observers.notify(Event::NodeDown(node));
-        if let Some(client) = self.calls.cancel_init(node) {
+        let endpoint = EndpointId::of_node(node);
+        if let Some(client) = self
+            .calls
+            .init_client(node)
+            .or(self.net.setup_client(endpoint))
+        {
+            self.calls.close(client);
             self.net.unregister(client);
         }
-        self.net.take_down(EndpointId::of_node(node));
+        self.net.take_down(endpoint);
+        self.net.end_setup(self.host.now(), endpoint);
     }
 }

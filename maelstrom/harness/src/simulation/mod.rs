@@ -78,7 +78,7 @@ pub use load::Load;
 pub use run::Run;
 pub use seeds::{for_each_seed, for_seeds};
 pub use shrink::shrink;
-pub use swarm::{Configuration, Swarm};
+pub use swarm::{ADVERSARY_LATENCY_MAX, Configuration, Swarm};
 pub use tally::Totals;
 
 #[doc(hidden)]

@@ -499,7 +499,9 @@ impl Run {
         }
     }
 
-    pub(super) fn trace(&self) -> RunTrace {
+    /// Returns what the run recorded besides its history.
+    #[doc(hidden)]
+    pub fn trace(&self) -> RunTrace {
         RunTrace {
             messages: Some(self.message_table()),
             states: StateLog::of(self.states()),

@@ -52,7 +52,8 @@ const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
 /// The upper limit on the mean latency in runs with the adversary. With a higher latency, a round of the attack would
 /// end before its messages took effect.
-const ADVERSARY_LATENCY_MAX: Duration = ms(25);
+#[doc(hidden)]
+pub const ADVERSARY_LATENCY_MAX: Duration = ms(25);
 
 /// In a run with the adversary, this is the probability that the workload's clients send no requests. The probability
 /// is high, because those clients tend to overwrite the evidence of rare bugs. Some runs still need the clients,

@@ -259,6 +259,12 @@ warning_kinds! {
         "message that a consumer skipped",
         "messages that consumers skipped"
     ),
+    /// A request of a schedule or a user whose type or fields are not the workload's. No checker counts it.
+    UnknownRequest => Note(
+        "unknown-request",
+        "request that is not the workload's",
+        "requests that are not the workload's"
+    ),
 }
 
 impl WarningKind {

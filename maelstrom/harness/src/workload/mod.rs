@@ -201,6 +201,19 @@ pub trait Workload: Send + Sync {
         Vec::new()
     }
 
+    /// Returns the workload's other kind of write, if it has one, such as a compare-and-set from `old` to `new`. A node
+    /// may store it differently, so crashes are aimed at it too. A [probe](Workload::probe) has written `old` to `key`.
+    #[doc(hidden)]
+    fn update_probe(&self, _key: u64, _old: u64, _new: u64) -> Option<Invocation> {
+        None
+    }
+
+    /// Names the series that a request of the recovery check belongs to, if one client must send all of that series.
+    #[doc(hidden)]
+    fn session(&self, _request: &Json) -> Option<String> {
+        None
+    }
+
     /// Returns whether a successful write proves that the cluster made progress. `completion` is the result of a write
     /// that [`Workload::probe`] returned. If the write proves progress, the adversary injects its faults right
     /// afterward.

@@ -448,6 +448,8 @@ enum ServingPolicy {
     NeedsLeader,
     /// Like `NeedsLeader`, but a node refuses only after this long.
     NeedsLeaderAndRefusesAfter(Duration),
+    /// The node refuses all requests.
+    Never,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -489,6 +491,7 @@ impl KvNode {
             ServingPolicy::PingsPeers(timeout) => {
                 is_reachable("n0", timeout).await && is_reachable("n1", timeout).await
             }
+            ServingPolicy::Never => false,
             ServingPolicy::NeedsLeader => is_reachable("n0", ms(300)).await,
             ServingPolicy::NeedsLeaderAndRefusesAfter(delay) => is_reachable("n0", delay).await,
         }
@@ -659,4 +662,38 @@ fn outages_include_the_nodes_without_clients() {
         .run(g_set_load().concurrency(2));
     // The two nodes with clients alone have no majority that could fail over.
     assert_eq!(run.recovery().failovers.len(), 1);
+}
+
+#[test]
+fn failover_is_still_required_after_eddy_has_lowered_the_latency() {
+    let cluster = || kv_cluster(1, ServingPolicy::PingsPeers(ms(30))).latency(ms(50).into());
+    assert_status(&cluster().run(kv_load(2)), RecoveryStatus::Slow);
+    assert_eq!(
+        cluster().require_failover().run(kv_load(2)).ending(),
+        Ending::Stuck
+    );
+}
+
+#[test]
+fn node_that_stops_serving_after_its_restart_is_stuck() {
+    let values = Rc::default();
+    let started_nodes = Rc::new(RefCell::new(BTreeSet::new()));
+    let make_node = move |cx: &Context| KvNode {
+        policy: if started_nodes.borrow_mut().insert(cx.id().to_owned()) {
+            ServingPolicy::RefusesUntil(Duration::ZERO)
+        } else {
+            ServingPolicy::Never
+        },
+        values: Rc::clone(&values),
+        started_at: Instant::now(),
+        request_count: RefCell::default(),
+    };
+    let schedule = r#"{"at":0,"do":"request","node":"n0","body":{"type":"write","key":0,"value":1}}
+                      {"at":1,"do":"kill","node":"n0"}"#;
+    let run = Simulation::new(1)
+        .nodes(3, make_node)
+        .commands(eddy_harness::steering::Schedule::parse(schedule, &["n0".to_owned()]).unwrap())
+        .check_convergence()
+        .run(kv_load(2).rate(0.0));
+    assert_status(&run, RecoveryStatus::Stuck);
 }

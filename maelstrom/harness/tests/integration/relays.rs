@@ -22,7 +22,7 @@ enum Flaw {
     Wipes,
     /// n0 ignores two of five requests.
     Drops,
-    /// n0 ignores every request from 20 s on.
+    /// n0 ignores every request from 30 s on.
     Dies,
     /// n0 answers after 40 s.
     Lags,
@@ -173,7 +173,7 @@ impl Host for Cluster {
             _ if request["type"] == "init" => json!({ "type": "init_ok" }),
             1.. => return self.send(node, [client, "n0"], request.clone()),
             _ if self.has_begun(Flaw::Drops) && count % 5 < 2 => return,
-            _ if self.has_begun(Flaw::Dies) && self.now > secs(20) => return,
+            _ if self.has_begun(Flaw::Dies) && self.now > secs(30) => return,
             _ if self.has_begun(Flaw::Refuses) => {
                 let cas =
                     json!({ "type": "cas", "key": count, "from": 0, "to": 1, "msg_id": count });

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use eddy_harness::check::Verdict;
 use eddy_harness::history::{Kind, Process};
 use eddy_harness::net::Latency;
-use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Run, Simulation, WarningKind, ms, secs};
 use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
 use glomers::prelude::*;
@@ -320,4 +320,32 @@ fn final_polls_include_manually_sent_keys() {
     run.assert_valid();
     let mut polls = run.history().clients().filter(|op| op.f == "poll");
     assert!(polls.any(|poll| poll.value.to_string().contains("\"k1\" [[0 123]]")));
+}
+
+#[test]
+fn mistyped_request_is_reported() {
+    for (body, expected) in [
+        (r#"{"type":"send","key":"1","msg":2}"#, None),
+        (r#"{"type":"poll","offsets":{}}"#, None),
+        (
+            r#"{"type":"sned","key":"1","msg":2}"#,
+            Some("only the types"),
+        ),
+        (r#"{"type":"send","key":1,"msg":2}"#, Some("fields differ")),
+        (r#"{"type":"poll","ofsets":{}}"#, Some("fields differ")),
+    ] {
+        let line = format!(r#"{{"at":0,"do":"request","node":"n0","body":{body}}}"#);
+        let run = Simulation::new(1)
+            .nodes(1, |_: &Context| Gossip::default())
+            .commands(Schedule::parse(&line, &["n0".to_owned()]).unwrap())
+            .run(Load::of(workload::Kafka).rate(0.0).time_limit(secs(1)));
+        let warning = run
+            .warnings()
+            .iter()
+            .find(|warning| warning.kind == WarningKind::UnknownRequest);
+        assert_eq!(warning.is_some(), expected.is_some(), "{body}");
+        if let Some((warning, expected)) = warning.zip(expected) {
+            assert!(warning.first.contains(expected), "{warning}");
+        }
+    }
 }

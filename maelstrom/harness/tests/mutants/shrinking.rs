@@ -1,8 +1,12 @@
 //! Tests that shrinking preserves the cause of a failure. Shrinking reduces a failing run to a smaller run that still
 //! fails. The failing runs come from *mutants*, which are deliberately broken nodes.
 
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::shrink;
+
 use crate::fault_profile::FaultProfile;
 use crate::suite::MutantSuite;
+use crate::table::ALL_SUITES;
 use crate::{broadcast, g_set};
 
 /// Picks the first mutant that fails under partitions, and shrinks a failing run of that mutant. Asserts that a
@@ -31,4 +35,16 @@ fn shrunk_broadcast_run_keeps_its_partition() {
 #[test]
 fn shrunk_g_set_run_keeps_its_partition() {
     assert_partition_is_kept(&g_set::SUITE);
+}
+
+#[test]
+#[ignore = "shrinks a run of every workload"]
+fn clients_keep_their_contract_in_shrunk_runs() {
+    for suite in ALL_SUITES {
+        let mutant = &suite.mutants[0];
+        let shrunk_run = (0..20)
+            .find_map(|seed| shrink(30, || (mutant.run)(mutant.profile, Seed(seed))))
+            .expect("the mutant is rejected");
+        test_support::contract::assert_kept(&shrunk_run);
+    }
 }

@@ -9,6 +9,7 @@ use std::ffi::OsString;
 
 use anyhow::Result;
 use clap::Args;
+use eddy_harness::stderr::eprint_line;
 
 use super::usage_error;
 use crate::Workbench;
@@ -109,6 +110,9 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         challenge::take_challenge_argument(&mut command, workbench).map_err(usage_error)?;
     let (config, reporting) = command.args.into_parts();
     config.check_interval().map_err(usage_error)?;
+    for problem in config.options_overridden_by_swarm(challenge.is_some()) {
+        eprint_line(format_args!("warning: {problem}"));
+    }
     if reporting.shrink {
         // Reject an invalid `EDDY_SHRINK` variable now, before any test runs.
         shrink_budget().map_err(usage_error)?;

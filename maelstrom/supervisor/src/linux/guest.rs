@@ -19,6 +19,7 @@ use super::budget::Budget;
 use super::calls::timers::Timers;
 use super::clock::Clock;
 use super::descriptor::Descriptor;
+use super::file_watch::FileWatch;
 use super::filter::Filter;
 use super::go::{self, poller::Poller};
 use super::kernel::spawn::spawn_traced;
@@ -49,6 +50,7 @@ pub struct Guest {
     pub(super) threads: BTreeMap<Id, Thread>,
     pub(super) processes: BTreeMap<Id, Process>,
     pub(super) timers: Timers,
+    pub(super) file_watch: FileWatch,
     /// `Some` if the guest is currently a Go program that uses Go's network poller to wait for standard input.
     pub(super) poller: Option<Poller>,
     /// `Some` if preemption is enabled, which lets the supervisor pause a thread in the middle of its work.
@@ -111,6 +113,7 @@ impl Guest {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
             timers: Timers::default(),
+            file_watch: FileWatch::default(),
             poller: None,
             preemption,
             first_process: id,
@@ -175,6 +178,9 @@ impl Guest {
     }
 
     pub fn next_wake(&self) -> Option<Duration> {
+        if self.halted_before().is_some() {
+            return None;
+        }
         self.pending_wake.into_iter().chain(self.next_timeout).min()
     }
 

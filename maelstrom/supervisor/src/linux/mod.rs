@@ -13,6 +13,7 @@ mod calls;
 mod clock;
 mod descriptor;
 mod exec;
+mod file_watch;
 mod filter;
 mod go;
 mod guest;

@@ -90,7 +90,7 @@ impl Guest {
             let mut runnable = self
                 .runnable_threads(switches > 0)
                 .map_err(system_error("poll descriptors"))?;
-            if runnable.is_empty() || self.exit_status.is_some() {
+            if runnable.is_empty() || self.exit_status.is_some() || self.halted_before().is_some() {
                 self.consecutive_suspensions = 0;
                 break;
             }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::{Adversary, MoveId, Moves};
 use crate::edn::Value;
 use crate::history::Operation;
+use crate::host::Host;
 use crate::nemesis::{FaultContext, FaultRecord};
 use crate::net::{FaultId, Message};
 
@@ -24,6 +25,9 @@ pub(crate) trait Attacker {
 
     /// Observes that one of the attack's reads succeeded.
     fn on_read_completed(&mut self, _completion: &Operation) {}
+
+    /// Sets crash points, and observes what the nodes have done to their files. It is called before and after each task.
+    fn watch_files(&mut self, _now: Duration, _host: &mut dyn Host) {}
 
     /// Returns the time of the next task, or `None` if all rounds have finished.
     fn next_at(&self) -> Option<Duration>;
@@ -55,6 +59,8 @@ pub(crate) struct Request {
     pub is_write: bool,
     /// The value to write, if the attack looks for it in messages. Otherwise the runner chooses one.
     pub value: Option<u64>,
+    /// The key's last value, if the write should be an [update](crate::workload::Workload::update_probe) of it.
+    pub old_value: Option<u64>,
     /// Whether the node is isolated, in which case no reply is expected.
     pub is_node_isolated: bool,
     /// The move that caused the request.

@@ -54,8 +54,8 @@ mod round;
 mod traffic;
 
 pub(crate) use attack::Attack;
-pub use crashes::count_aimed_crashes;
 pub(crate) use crashes::{Aim, CrashAttack, numbers_in};
+pub use crashes::{count_aimed_crashes, describe_file_crashes};
 pub(crate) use interface::{Attacker, Delivery, Request};
 pub use moves::Moves;
 pub(crate) use moves::{Move, MoveId};

@@ -62,6 +62,8 @@ pub(crate) enum Move {
     CutAfterCrash,
     /// Writes after the aimed crash.
     WriteAfterCrash,
+    /// Crashes a restarted node again, before one of its first changes to its files.
+    CrashInRecovery,
 }
 
 /// The ID of a move.
@@ -93,6 +95,7 @@ impl MoveId {
             Move::ReadInTrap => 2,
             Move::CutAfterCrash => 3,
             Move::WriteAfterCrash => 5,
+            Move::CrashInRecovery => 6,
         };
         debug_assert!(offset < IDS_PER_ROUND);
         MoveId(round * IDS_PER_ROUND + offset)

@@ -25,7 +25,7 @@ use crate::phases::Plan;
 use crate::runner::{Runner, Task};
 use crate::seed::Seed;
 use crate::warning::WarningKind;
-use crate::workload::{AnyWorkload, Settings};
+use crate::workload::{AnyWorkload, DataModel, Settings};
 
 /// The timeout for the adversary's requests. An isolated leader may send incorrect replies, but they arrive only after
 /// the leader is reconnected. That can be several rounds later, so the timeout is long.
@@ -140,6 +140,10 @@ impl Attacks {
             Some(crashes) => Box::new(CrashAttack::new(
                 crashes,
                 runner.settings.nodes.len(),
+                runner
+                    .workload
+                    .data_model()
+                    .is_some_and(DataModel::has_final_reads),
                 self.first_unused_number,
                 seeds,
                 moves,
@@ -161,6 +165,7 @@ impl Attacks {
             self.held_partition = attack.take_held_partition();
         }
         runner.update_faults(|cx| attack.end(cx))?;
+        attack.watch_files(runner.now(), runner.host);
         self.moves = std::mem::take(attack.moves());
         if self.moves.has_crash_budget && count_aimed_crashes(&runner.history) == 0 {
             let text = "no node crashed right after a client had seen a write, so this run does not test durability";
@@ -177,8 +182,11 @@ impl Attacks {
     pub fn run_due(&mut self, runner: &mut Runner<'_>, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = runner.now();
-            let next_step_at = match &self.current.borrow().attacker {
-                Some(attack) => attack.next_at(),
+            let next_step_at = match &mut self.current.borrow_mut().attacker {
+                Some(attack) => {
+                    attack.watch_files(now, runner.host);
+                    attack.next_at()
+                }
                 None => return Ok(None),
             };
             match next_step_at {
@@ -219,9 +227,15 @@ impl Attacks {
             Access::Read(base + request.key)
         };
         let settings = &runner.settings;
-        let operations = runner
-            .workload
-            .probe(access, &settings.nodes[request.node], settings);
+        let workload = &runner.workload;
+        let update = request
+            .old_value
+            .zip(request.value)
+            .and_then(|(old, new)| workload.update_probe(base + request.key, old, new));
+        let operations = match update {
+            Some(update) => vec![update],
+            None => workload.probe(access, &settings.nodes[request.node], settings),
+        };
         if operations.is_empty() {
             // The workload has no operation for this request. If the request is a write, report it as acknowledged
             // anyway. This lets the adversary end the round early, as it does with other workloads after an

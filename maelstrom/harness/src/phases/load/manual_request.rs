@@ -1,5 +1,6 @@
 //! Sends *manual requests*, which come from a command instead of the workload's generator.
 
+use std::mem::discriminant;
 use std::sync::mpsc::Sender;
 
 use anyhow::Result;
@@ -9,10 +10,15 @@ use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::runner::{CallOutcome, Runner, Task};
 use crate::steering::Response;
-use crate::workload::Step;
+use crate::text::{list, shortened};
+use crate::warning::WarningKind;
+use crate::workload::{RequestSpec, Step};
 
 /// If a manual request is not one of the workload's operations, the history records it under this function name (`:f`).
 const MANUAL_REQUEST_FUNCTION: &str = "request";
+
+/// A warning quotes this many characters of a request.
+const QUOTED_CHARS_MAX: usize = 100;
 
 /// Sends a request to a node. If an operation of the workload would send the same body, the history records the request
 /// as that operation. Otherwise the request and its reply become entries of the nemesis.
@@ -33,9 +39,18 @@ pub(super) fn send(
         };
         return runner.begin_task(node, operation);
     }
+    if let Some(problem) = deviation(&body, &runner.workload.requests()) {
+        let request = shortened(&body.to_string(), QUOTED_CHARS_MAX);
+        let text = format!("no checker counts the request {request}, because {problem}");
+        runner
+            .warnings
+            .add(WarningKind::UnknownRequest, None, &text);
+        runner.show_warning(&text);
+    }
     record(runner, node, "body", &body);
     runner.request(
         node,
+        None,
         body,
         runner.request_timeout(),
         move |runner, outcome| {
@@ -47,20 +62,35 @@ pub(super) fn send(
 }
 
 /// Returns the workload operation that would send this request body. Returns `None` if there is no such operation.
-/// A near match causes a warning.
 fn matching_operation(runner: &Runner<'_>, node: usize, body: &Json) -> Option<Invocation> {
     let workload = &runner.workload;
     let settings = &runner.settings;
     let invocation = workload.operation(&settings.nodes[node], body)?;
     let step = workload.client(settings).invoke(&invocation);
     let is_exact_match = matches!(step, Step::Call(request) if request == *body);
-    if !is_exact_match {
-        runner.show_warning(&format!(
-                "{body} has different fields from the workload's requests, so the checkers do not count it: \
-                 whatever it changes will look like a bug in the node"
-            ));
-    }
     is_exact_match.then_some(invocation)
+}
+
+/// Says how `body` differs from the workload's requests, if it does. A node may support requests of its own, so this is
+/// not an error.
+fn deviation(body: &Json, requests: &[RequestSpec]) -> Option<String> {
+    if requests.is_empty() {
+        return Some("it is not one of the workload's operations".to_owned());
+    }
+    let examples = requests.iter().map(|spec| &spec.request);
+    let Some(example) = examples
+        .clone()
+        .find(|example| example["type"] == body["type"])
+    else {
+        let types = list(examples.map(|example| example["type"].to_string()));
+        return Some(format!("the workload has only the types {types}"));
+    };
+    let (fields, expected_fields) = body.as_object().zip(example.as_object())?;
+    let has_same_fields = fields.len() == expected_fields.len()
+        && fields.iter().all(|(name, value)| {
+            expected_fields.get(name).map(discriminant) == Some(discriminant(value))
+        });
+    (!has_same_fields).then(|| format!("its fields differ from those of {example}"))
 }
 
 fn record(runner: &mut Runner<'_>, node: usize, key: &'static str, body: &Json) {

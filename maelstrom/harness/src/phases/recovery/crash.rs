@@ -6,9 +6,11 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use rand::RngExt;
 
 use super::conditions::RecoveryPeriod;
 use super::{Outage, RecoveryCheck};
+use crate::host::CrashPoint;
 use crate::nemesis::{Fault, Partition, kill, restart};
 use crate::text::list;
 use crate::trace::fault_intervals;
@@ -32,6 +34,12 @@ impl RecoveryCheck<'_, '_> {
         let mut partition = Partition::of_links(links);
         if victims.len() < self.nodes.len() {
             self.runner.update_faults(|cx| vec![partition.start(cx)])?;
+        }
+        // In half of the runs, a node that stores the writes does not get to finish them.
+        let mut rng = self.plan.seed.stream("last crash point");
+        let point = rng.random_bool(0.5).then(|| CrashPoint::sample(&mut rng));
+        for victim in &victims {
+            self.runner.host.set_crash_point(*victim, point);
         }
         let queries = self.make_dependent_writes(writes).await?;
         self.runner.update_faults(|cx| {

@@ -104,11 +104,9 @@ impl RecoveryCheck<'_, '_> {
         }
     }
 
-    /// Returns whether the cluster fully recovered under its original network latency.
+    /// Returns whether the cluster has fully recovered, however slowly.
     pub(super) fn is_healthy(&self) -> bool {
-        self.recovery.status <= RecoveryStatus::Slow
-            && !self.is_unfinished
-            && !self.has_lowered_latency
+        self.recovery.status <= RecoveryStatus::Slow && !self.is_unfinished
     }
 
     /// Records `count` occurrences of a warning. If the warning implies a worse recovery status, also updates the

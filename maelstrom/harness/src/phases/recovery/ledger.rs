@@ -88,6 +88,14 @@ impl Ledger {
             && writes.any(|write| matches!(write.outcome, Kind::Info | Kind::Invoke))
     }
 
+    /// Returns whether `node` has acknowledged one of the recorded writes.
+    pub fn has_accepted_write(&self, node: usize) -> bool {
+        self.keys
+            .values()
+            .flat_map(|key| &key.writes)
+            .any(|write| write.node == node && write.is_acknowledged())
+    }
+
     /// Returns the key that `reserve_key` will reserve next. It is higher than every key used so far.
     pub fn next_key(&self) -> u64 {
         self.next_key

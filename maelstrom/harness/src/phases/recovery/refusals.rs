@@ -16,8 +16,8 @@
 //! With one leader, or one owner for each key, the shares add up to 100 %, so a node may redirect its client with an
 //! error. A node that never answers, or answers only with `timeout` (0) or `crash` (13), is stuck.
 //!
-//! A follower that refuses forever looks like one that redirects, unless every node has accepted writes at the same
-//! time before.
+//! A follower that refuses forever looks like one that redirects. The check can tell them apart only if several other
+//! nodes accept writes, and the follower once did so too: together with all others, or before a restart.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -368,6 +368,7 @@ impl RecoveryCheck<'_, '_> {
                 let (sender, response) = channel();
                 self.runner.request(
                     *node,
+                    self.plan.workload.session(request),
                     request.clone(),
                     wait.request_timeout,
                     move |_, outcome| {

@@ -14,6 +14,7 @@ use super::early_end::EarlyEnd;
 use super::wait::{Dispatch, RequestResult, Stalled, SuccessTiming, Wait};
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
+use crate::phases::heal::RECOVERY_PERIOD;
 use crate::workload::read_back::{DependentWrites, Query, Requests};
 use crate::workload::{Client, Step};
 
@@ -92,12 +93,17 @@ impl RecoveryCheck<'_, '_> {
     /// - If no node accepted it, there is no node to redirect to.
     /// - If exactly one node accepted it, that node may be the leader.
     /// - If several nodes accepted it, the answer depends on the cluster's past behavior. If there was ever a time when
-    ///   all nodes accepted writes (`all_nodes_accept_writes`), the failures do not count as redirects.
+    ///   all nodes accepted writes (`all_nodes_accept_writes`), the failures do not count as redirects. Neither does
+    ///   that of a restarted node which has accepted writes before.
     fn may_be_redirects(&self, round: &WriteRound) -> bool {
+        let has_stopped_serving = |result: &RequestResult| {
+            self.runner.nodes.has_restarted(result.node)
+                && self.ledger.has_accepted_write(result.node)
+        };
         let is_plausible = match round.accepting_nodes.len() {
             0 => false,
             1 => true,
-            _ => !self.all_nodes_accept_writes,
+            _ => !self.all_nodes_accept_writes && !round.failed.iter().any(has_stopped_serving),
         };
         self.model.allows_redirects()
             && is_plausible
@@ -194,10 +200,17 @@ impl RecoveryCheck<'_, '_> {
         let Some(mut writes) = self.plan.workload.dependent_writes(&self.nodes, new_key) else {
             return Ok(None);
         };
-        let mut wait = self.begin_wait(self.stall_timeout);
+        let mut wait = self.begin_wait(RECOVERY_PERIOD);
         let mut requests = writes.prepare(&[]);
-        while !requests.is_empty() {
-            requests = writes.prepare(&self.successful_replies(&mut wait, requests).await?);
+        while !requests.is_empty() && wait.stalled_for(self.runner.now()).is_none() {
+            let replies = self.successful_replies(&mut wait, requests.clone()).await?;
+            let next_requests = writes.prepare(&replies);
+            if next_requests == requests {
+                self.pause_between_rounds(&wait).await?;
+            } else {
+                wait.record_progress(self.runner.now());
+            }
+            requests = next_requests;
         }
         Ok(Some(writes))
     }

@@ -115,6 +115,10 @@ impl Workload for PnCounter {
         CALLS.effects(operation)
     }
 
+    fn update_probe(&self, _: u64, _: u64, value: u64) -> Option<Invocation> {
+        Some(Invocation::new("add", -1 - (value % 4) as i64))
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         phases(settings, -5)
     }

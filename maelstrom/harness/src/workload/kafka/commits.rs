@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
+use super::log_query::entries_in;
 use crate::warning::{Warning, WarningKind};
 use crate::workload::read_back::{DependentWrites, Query, Requests, parse_integer};
 
@@ -19,12 +20,24 @@ const MESSAGES_PER_KEY: usize = 2;
 /// not time out even if the node calls a key-value service once per key.
 const OFFSETS_PER_REQUEST: usize = 20;
 
-/// Sends messages to new keys, and then commits each key's last offset on the node that returned it.
+/// Sends messages to new keys, polls them on the same node, and then commits each key's last offset there. Like
+/// Maelstrom's client, it commits only what a poll has just returned.
 pub(super) struct Commits {
     /// The rounds of sends that are still to come, last first. Each pairs every node with a key.
     remaining_rounds: Vec<Round>,
     last_round: Option<Round>,
+    /// The consumers that have not reached the end of their key yet.
+    consumers: Vec<Consumer>,
     commits: Vec<Commit>,
+}
+
+/// Polls one key on one node.
+struct Consumer {
+    node: usize,
+    key: u64,
+    next_offset: i64,
+    /// The number of messages that it has received.
+    message_count: usize,
 }
 
 struct Round {
@@ -60,25 +73,65 @@ impl Commits {
         Commits {
             remaining_rounds: rounds,
             last_round: None,
+            consumers: Vec::new(),
             commits: Vec::new(),
         }
+    }
+
+    /// Adds a consumer for each key whose last message was acknowledged.
+    fn observe_sends(&mut self, round: &Round, replies: &[Option<Json>]) {
+        for (&(node, key), reply) in round.keys_by_node.iter().zip(replies) {
+            if round.message == MESSAGES_PER_KEY && reply.is_some() {
+                self.consumers.push(Consumer {
+                    node,
+                    key,
+                    next_offset: 0,
+                    message_count: 0,
+                });
+            }
+        }
+    }
+
+    /// Advances the consumers, and plans a commit for each that has reached the end of its key.
+    fn observe_polls(&mut self, replies: &[Option<Json>]) {
+        for (mut consumer, reply) in std::mem::take(&mut self.consumers).into_iter().zip(replies) {
+            let Consumer { node, key, .. } = consumer;
+            let entries = reply
+                .as_ref()
+                .and_then(|reply| entries_in(reply, &key.to_string()))
+                .unwrap_or_default();
+            if let Some(&(offset, message)) = entries.iter().max() {
+                consumer.next_offset = offset.saturating_add(1);
+                consumer.message_count += entries.len();
+                // An earlier send may have failed, or may have taken effect after the last one.
+                if message == MESSAGES_PER_KEY as i64 || consumer.message_count >= MESSAGES_PER_KEY
+                {
+                    self.commits.push(Commit { node, key, offset });
+                    continue;
+                }
+            }
+            self.consumers.push(consumer);
+        }
+    }
+
+    fn polls(&self) -> Requests {
+        let request = |consumer: &Consumer| {
+            let offsets = json!({ consumer.key.to_string(): consumer.next_offset });
+            (consumer.node, json!({ "type": "poll", "offsets": offsets }))
+        };
+        self.consumers.iter().map(request).collect()
     }
 }
 
 impl DependentWrites for Commits {
     fn prepare(&mut self, replies: &[Option<Json>]) -> Requests {
-        if let Some(round) = &self.last_round
-            && round.message == MESSAGES_PER_KEY
-        {
-            for (&(node, key), reply) in round.keys_by_node.iter().zip(replies) {
-                if let Some(offset) = reply.as_ref().and_then(|reply| reply["offset"].as_i64()) {
-                    self.commits.push(Commit { node, key, offset });
-                }
-            }
+        match self.last_round.take() {
+            Some(round) => self.observe_sends(&round, replies),
+            None => self.observe_polls(replies),
         }
         self.last_round = self.remaining_rounds.pop();
         let Some(round) = &self.last_round else {
-            return Requests::new();
+            return self.polls();
         };
         let send =
             |key: u64| json!({ "type": "send", "key": key.to_string(), "msg": round.message });

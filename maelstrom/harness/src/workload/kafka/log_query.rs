@@ -51,19 +51,19 @@ impl LogQuery {
                 next_offset: 0,
             })
     }
+}
 
-    /// Extracts this key's entries from a poll's reply. Returns `None` if the reply is an error or is malformed.
-    fn entries_in(&self, reply: &Json) -> Option<Vec<LogEntry>> {
-        let pairs = match &reply.get("msgs")?[&self.key] {
-            // Go encodes an empty slice as `null`.
-            Json::Null => &[][..],
-            pairs => pairs.as_array()?,
-        };
-        pairs
-            .iter()
-            .map(|pair| parse_integer(&pair[0]).zip(parse_integer(&pair[1])))
-            .collect()
-    }
+/// Extracts a key's entries from a poll's reply. Returns `None` if the reply is an error or is malformed.
+pub(super) fn entries_in(reply: &Json, key: &str) -> Option<Vec<LogEntry>> {
+    let pairs = match &reply.get("msgs")?[key] {
+        // Go encodes an empty slice as `null`.
+        Json::Null => &[][..],
+        pairs => pairs.as_array()?,
+    };
+    pairs
+        .iter()
+        .map(|pair| parse_integer(&pair[0]).zip(parse_integer(&pair[1])))
+        .collect()
 }
 
 impl Query for LogQuery {
@@ -76,7 +76,7 @@ impl Query for LogQuery {
     }
 
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
-        let Some(entries) = self.entries_in(reply) else {
+        let Some(entries) = entries_in(reply, &self.key) else {
             return false;
         };
         let progress = self.progress_mut(node);

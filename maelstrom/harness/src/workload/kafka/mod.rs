@@ -150,6 +150,11 @@ impl Workload for Kafka {
         )
     }
 
+    /// One consumer polls a key and commits its offset.
+    fn session(&self, request: &Json) -> Option<String> {
+        request["offsets"].as_object()?.keys().next().cloned()
+    }
+
     fn dependent_writes(
         &self,
         nodes: &[usize],

@@ -91,6 +91,11 @@ impl Workload for LinKv {
         }]
     }
 
+    fn update_probe(&self, key: u64, old: u64, new: u64) -> Option<Invocation> {
+        let values = Value::Vector([old.into(), new.into()].into());
+        Some(Invocation::new("cas", key_value_pair(key.into(), values)))
+    }
+
     /// Returns the cluster size, request rate and run length for randomized tests. `WITH_LEADER` is the preset for
     /// workloads whose nodes elect a leader.
     fn scale(&self) -> Scale {

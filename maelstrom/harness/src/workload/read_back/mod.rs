@@ -87,12 +87,13 @@ pub trait Query {
 /// Request bodies, each with the index of the node that receives it.
 pub type Requests = Vec<(usize, Json)>;
 
-/// Writes that depend on the replies to earlier requests, such as the commit of an offset that a `send` returned. The
+/// Writes that depend on the replies to earlier requests, such as the commit of an offset that a `poll` returned. The
 /// check may restart nodes between the preparation and the writes.
 ///
 /// `replies` always has one entry for each of the latest requests. The entry is `None` after an error or a timeout.
 pub trait DependentWrites {
-    /// Returns the next requests that prepare the writes, or no requests once they are prepared.
+    /// Returns the next requests that prepare the writes, or no requests once they are prepared. If they equal the
+    /// previous ones, the check pauses first. After 10 s of such retries, it goes on to the writes.
     fn prepare(&mut self, replies: &[Option<Json>]) -> Requests;
 
     /// Returns the writes.

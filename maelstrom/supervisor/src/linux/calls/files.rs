@@ -23,6 +23,7 @@ use super::time::timespec;
 use crate::platform::calendar::needs_real_times;
 use crate::platform::descriptor::Descriptor;
 use crate::platform::exec::path_for_guest;
+use crate::platform::file_watch::{Change, HALT};
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::{Inode, Timestamps};
@@ -76,6 +77,15 @@ impl Guest {
         if flags & modifying_flags == 0 {
             return self.forward_call(id, Sysno::openat, &call);
         }
+        let change = match existing_file {
+            Some(_) => (flags & libc::O_TRUNC != 0).then_some(Change::Truncate),
+            None => Some(Change::Create),
+        };
+        if let Some(change) = change
+            && self.halts_before(change, || Some(path.clone()))
+        {
+            return Ok(HALT);
+        }
         let result = self.execute_call(id, Sysno::openat, &call.arguments)?;
         if result < 0 {
             return Ok(Transition::returning(result));
@@ -91,12 +101,17 @@ impl Guest {
     }
 
     /// Handles a call that modifies a file and cannot block, such as `ftruncate`. `fd` is the file's descriptor.
-    pub(super) fn handle_file_change(&mut self, id: Id, fd: u64) -> HandlerResult {
-        Ok(self.record_write_and_proceed(&self.descriptor(id, fd)?))
+    pub(super) fn handle_file_change(&mut self, id: Id, fd: u64, change: Change) -> HandlerResult {
+        Ok(self.change_file(&self.descriptor(id, fd)?, change))
     }
 
-    /// Updates a file's virtual modification time, and lets the write proceed.
-    pub(super) fn record_write_and_proceed(&self, file: &Descriptor) -> Transition {
+    /// Updates a file's virtual modification time and lets the change proceed, unless the guest halts before it.
+    pub(super) fn change_file(&mut self, file: &Descriptor, change: Change) -> Transition {
+        let real_path =
+            || fs::read_link(format!("/proc/self/fd/{}", file.as_fd().as_raw_fd())).ok();
+        if file.file_type() == FileType::RegularFile && self.halts_before(change, real_path) {
+            return HALT;
+        }
         let mut mounts = self.shared.mounts.borrow_mut();
         mounts.record_write(Inode::from(&file.stat), self.clock.wall());
         Transition::PROCEED
@@ -112,7 +127,7 @@ impl Guest {
                 return Err(Abort::Errno(libc::EINVAL));
             }
         }
-        self.handle_file_change(id, output)
+        self.handle_file_change(id, output, Change::Write)
     }
 
     /// Handles `fstat`, `fstatat` and `statx`.

@@ -13,6 +13,7 @@ use syscalls::Sysno;
 
 use super::sockets::is_internet_socket;
 use crate::platform::descriptor::Descriptor;
+use crate::platform::file_watch::Change;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::kernel::tracee::Tracee;
@@ -91,7 +92,7 @@ impl Guest {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
             FileType::Fifo | FileType::Socket => {}
-            _ => return Ok(self.record_write_and_proceed(&file)),
+            _ => return Ok(self.change_file(&file, Change::Write)),
         }
         if is_simple_write && may_block(&file, call, arguments)? {
             return self.write_in_chunks(id, file, &guest_buffers(tracee, call, arguments)?);

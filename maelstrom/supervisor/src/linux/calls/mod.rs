@@ -19,6 +19,7 @@ pub mod timers;
 use syscalls::Sysno::{self, *};
 
 use super::arch::{self, FSTATAT, LegacyCall};
+use super::file_watch::Change;
 use super::guest::Guest;
 use super::thread::{Abort, HandlerResult, Id, Resume, Transition};
 use super::unsupported_error;
@@ -105,7 +106,8 @@ impl Guest {
             getdents64 => self.handle_getdents(id),
             getcwd | readlinkat => self.handle_path_query(id, call),
             utimensat => self.handle_utimensat(id),
-            pwrite64 | pwritev | ftruncate | fallocate => self.handle_file_change(id, first_arg),
+            pwrite64 | pwritev | fallocate => self.handle_file_change(id, first_arg, Change::Write),
+            ftruncate => self.handle_file_change(id, first_arg, Change::Truncate),
             sendfile => self.handle_sendfile(id),
             mkdirat | mknodat | linkat | symlinkat | renameat | renameat2 | unlinkat | truncate => {
                 self.handle_path_change(id, call)

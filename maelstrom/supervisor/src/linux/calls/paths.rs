@@ -18,6 +18,7 @@ use syscalls::Sysno;
 
 use crate::platform::arch::{self, FSTATAT, LegacyCall, SHARED_ADDRESS};
 use crate::platform::clock::SCRATCH_OFFSET;
+use crate::platform::file_watch::{Change, HALT};
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::Inode;
@@ -190,16 +191,26 @@ impl Guest {
     /// Handles `truncate` and the calls that add or remove a directory entry.
     pub(super) fn handle_path_change(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let translated_call = self.translate_paths(id, call)?;
-        let result = self.execute_call(id, call, &translated_call.arguments)?;
-        if result != 0 {
-            return Ok(Transition::returning(result));
-        }
         let indices = match call {
             // The first path is the link's target, which does not change. Only the second path, the new link, adds a
             // directory entry.
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };
+        let change = match call {
+            Sysno::truncate => Change::Truncate,
+            Sysno::renameat | Sysno::renameat2 => Change::Rename,
+            Sysno::unlinkat => Change::Remove,
+            _ => Change::Create,
+        };
+        // A file may be renamed into the watched directory from outside, so the last path counts.
+        if self.halts_before(change, || translated_call.resolve_path(*indices.last()?)) {
+            return Ok(HALT);
+        }
+        let result = self.execute_call(id, call, &translated_call.arguments)?;
+        if result != 0 {
+            return Ok(Transition::returning(result));
+        }
         let mut mounts = self.shared.mounts.borrow_mut();
         let now = self.clock.wall();
         for path in indices

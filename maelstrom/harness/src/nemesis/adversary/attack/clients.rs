@@ -251,6 +251,7 @@ impl Attack {
             key,
             is_write,
             value: None,
+            old_value: None,
             is_node_isolated: self.isolated_nodes.contains(&node),
             cause: self.move_id(kind),
         };

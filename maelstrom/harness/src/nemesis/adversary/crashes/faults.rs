@@ -3,7 +3,7 @@
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use super::lineage::Reach;
+use super::lineage::{Reach, Write};
 use super::plan::{Aftermath, Suspects, Trap};
 use super::{Aim, CrashAttack, Exposure, Stage};
 use crate::edn::Value;
@@ -18,6 +18,16 @@ impl CrashAttack {
     /// Sets `targets` to the suspects, a group of nodes that the budget allows to crash together.
     /// `reach` holds the nodes that the scouting write has reached.
     pub(super) fn choose_suspects(&mut self, reach: &Reach) {
+        let candidates = self.rank_suspects(reach);
+        self.targets = self.budget.select(&candidates);
+        if !self.plan.spends_whole_budget {
+            let count = self.rng.random_range(1..=self.budget.limit);
+            self.targets.truncate(count);
+        }
+    }
+
+    /// Returns all nodes, some of them twice, starting with those that the plan prefers as suspects.
+    pub(super) fn rank_suspects(&mut self, reach: &Reach) -> Vec<usize> {
         let preferred_nodes = match self.plan.suspects {
             Suspects::FirstHolders => reach.nodes.clone(),
             Suspects::Hub => reach.nodes_from_hub(),
@@ -25,11 +35,7 @@ impl CrashAttack {
         };
         let mut all_nodes = self.nodes_except(&[]);
         all_nodes.shuffle(&mut self.rng);
-        self.targets = self.budget.select(&[preferred_nodes, all_nodes].concat());
-        if !self.plan.spends_whole_budget {
-            let count = self.rng.random_range(1..=self.budget.limit);
-            self.targets.truncate(count);
-        }
+        [preferred_nodes, all_nodes].concat()
     }
 
     pub(super) fn cut_for_trap(&mut self, cx: &mut FaultContext<'_>) {
@@ -73,23 +79,40 @@ impl CrashAttack {
         victims: Vec<usize>,
         cx: &mut FaultContext<'_>,
     ) {
-        let write = self
-            .lineage
+        let holders = &self.lineage.reach(self.exposed_write(exposure)).nodes;
+        let text = describe_crash(self.aim(exposure), &victims, holders, cx);
+        self.records.push(description("aimed-crash", text));
+        self.kill_holders(exposure, victims, cx);
+    }
+
+    fn exposed_write(&self, exposure: Exposure) -> &Write {
+        self.lineage
             .get(exposure.value)
-            .expect("the write belongs to this round");
-        let reach = self.lineage.reach(write).clone();
-        let aim = Aim {
-            write: write.invocation,
+            .expect("the write belongs to this round")
+    }
+
+    fn aim(&self, exposure: Exposure) -> Aim {
+        Aim {
+            write: self.exposed_write(exposure).invocation,
             read: exposure.read,
             is_traced: self.lineage.is_traced(),
-        };
-        self.clients.target_key = Some(write.key);
-        self.budget.spend(&victims);
+        }
+    }
 
-        let text = describe_crash(aim, &victims, &reach.nodes, cx);
-        self.records.push(description("aimed-crash", text));
+    /// Carries out a crash that the caller has described in the history, and begins the stage `Down`.
+    pub(super) fn kill_holders(
+        &mut self,
+        exposure: Exposure,
+        victims: Vec<usize>,
+        cx: &mut FaultContext<'_>,
+    ) {
+        let write = self.exposed_write(exposure);
+        let reach = self.lineage.reach(write).clone();
+        self.clients.target_key = Some(write.key);
+        self.clients.should_read_all_keys = true;
+        self.budget.spend(&victims);
         self.records.push(FaultRecord {
-            request: aim.to_edn(),
+            request: self.aim(exposure).to_edn(),
             ..kill(&victims, cx)
         });
         // A message that has not arrived may never have left the machine.

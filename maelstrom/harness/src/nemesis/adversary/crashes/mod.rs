@@ -14,6 +14,9 @@
 //!    its holders as the budget allows, which tests how they recover.
 //! 4. **Down** and **restarted.** The attack reads the write's key and makes new writes, often in another partition.
 //!
+//! If a node stores [`files`], half of the rounds replace stages 2 and 3 with **storing**: a burst of writes, during which
+//! that node crashes just before one of its changes to those files.
+//!
 //! The number of holders decides only where a crash goes. The checkers and the recovery check decide whether anything was
 //! lost, so a write that is on a disk or in a service is safe.
 
@@ -21,6 +24,7 @@ mod aim;
 mod budget;
 mod clients;
 mod faults;
+mod files;
 mod lineage;
 mod plan;
 
@@ -29,6 +33,7 @@ use std::time::Duration;
 use super::agenda::Agenda;
 use super::{Attacker, Delivery, Move, MoveId, Moves, Request};
 use crate::history::Operation;
+use crate::host::Host;
 use crate::nemesis::{FaultContext, FaultRecord};
 use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
@@ -38,6 +43,7 @@ use plan::{Plan, Trap};
 
 pub(crate) use aim::Aim;
 pub use aim::count_aimed_crashes;
+pub use files::describe_file_crashes;
 pub(crate) use lineage::numbers_in;
 
 /// How long the attack aims at a connected cluster before it gives up the round. Once the budget is spent, the writes may
@@ -49,6 +55,7 @@ enum Stage {
     Scouting,
     Confined,
     Aiming,
+    Storing,
     Down,
     Restarted,
 }
@@ -63,6 +70,10 @@ enum Task {
     Send(Request),
     QuickRestart,
     Exposed(Exposure),
+    /// Sends the next write of a burst to this node.
+    ContinueBurst(usize),
+    /// Kills this node, which has halted at its crash point.
+    CrashHalted(usize),
 }
 
 /// The moment at which a client sees a write.
@@ -94,6 +105,7 @@ pub(crate) struct CrashAttack {
     isolated_nodes: Vec<usize>,
     partition: Option<FaultId>,
     clients: clients::Clients,
+    files: files::Files,
     /// The history entries that the current task has produced so far.
     records: Vec<FaultRecord>,
 }
@@ -104,6 +116,7 @@ impl CrashAttack {
     pub fn new(
         crashes: usize,
         node_count: usize,
+        has_final_reads: bool,
         first_unused_value: u64,
         [seed, choice_seed]: [Seed; 2],
         mut moves: Moves,
@@ -130,7 +143,8 @@ impl CrashAttack {
             targets: Vec::new(),
             isolated_nodes: Vec::new(),
             partition: None,
-            clients: clients::Clients::new(first_unused_value),
+            clients: clients::Clients::new(first_unused_value, has_final_reads),
+            files: files::Files::default(),
             records: Vec::new(),
         }
     }
@@ -153,6 +167,7 @@ impl CrashAttack {
     fn enter(&mut self, stage: Stage, length: Option<Duration>) {
         self.stage = stage;
         self.stage_start = self.now;
+        self.files.clear_crash_point();
         self.agenda.clear();
         if let Some(length) = length {
             self.schedule(length, Task::EndStage);
@@ -169,6 +184,11 @@ impl CrashAttack {
             Stage::Down => {
                 self.restart_crashed_nodes(cx);
                 self.enter(Stage::Restarted, Some(self.plan.aftermath_length));
+                self.aim_at_recovery();
+            }
+            Stage::Storing => {
+                self.heal(cx);
+                self.enter(Stage::Aiming, Some(AIMING_TIMEOUT));
             }
             _ => self.start_round(cx),
         }
@@ -187,6 +207,9 @@ impl CrashAttack {
         match self.stage {
             Stage::Scouting => {
                 self.read_last_target_everywhere();
+                if self.try_start_storing(exposure, &reach, cx) {
+                    return;
+                }
                 if can_crash_all && self.plan.takes_first_chance {
                     self.crash(exposure, victims, cx);
                 } else {
@@ -195,6 +218,13 @@ impl CrashAttack {
             }
             Stage::Confined if can_crash_all => self.crash(exposure, victims, cx),
             Stage::Aiming if !victims.is_empty() => self.crash(exposure, victims, cx),
+            Stage::Storing => {
+                self.files.last_exposure = Some(exposure);
+                // The crash point never came, but a restart still tests what the burst has left in the files.
+                if self.clients.burst_writes_left == 0 && self.files.halted_before.is_none() {
+                    self.crash(exposure, self.targets.clone(), cx);
+                }
+            }
             _ => {}
         }
     }
@@ -246,13 +276,26 @@ impl Attacker for CrashAttack {
 
     fn on_write_acknowledged(&mut self, now: Duration, request: Request) {
         self.now = now;
+        let value = request
+            .value
+            .expect("every write of this attack has a value");
+        self.clients.record_acknowledgement(request.key, value);
         if matches!(self.stage, Stage::Down | Stage::Restarted) {
             self.read_back(request.key);
-        } else if let Some(value) = request.value {
+        } else {
             self.lineage.expose(value);
             let exposure = Exposure { value, read: None };
             self.schedule(Duration::ZERO, Task::Exposed(exposure));
         }
+        match self.stage {
+            Stage::Storing => self.schedule(Duration::ZERO, Task::ContinueBurst(request.node)),
+            Stage::Restarted => self.read_all_keys(request.node),
+            _ => {}
+        }
+    }
+
+    fn watch_files(&mut self, now: Duration, host: &mut dyn Host) {
+        self.track_crash_point(now, host);
     }
 
     fn on_read_completed(&mut self, completion: &Operation) {
@@ -279,6 +322,8 @@ impl Attacker for CrashAttack {
             Some(Task::Send(request)) => self.clients.requests.push(request),
             Some(Task::QuickRestart) => self.restart_suspect(cx),
             Some(Task::Exposed(exposure)) => self.on_exposure(exposure, cx),
+            Some(Task::ContinueBurst(node)) => self.continue_burst(node),
+            Some(Task::CrashHalted(node)) => self.crash_halted_node(node, cx),
             None => {}
         }
         std::mem::take(&mut self.records)
@@ -293,6 +338,7 @@ impl Attacker for CrashAttack {
         if self.stage == Stage::Down {
             self.restart_crashed_nodes(cx);
         }
+        self.files.clear_crash_point();
         self.agenda.clear();
         std::mem::take(&mut self.records)
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
+use crate::host::CrashPoint;
 use crate::seed::{ChaCha8Rng, Seed};
 
 /// How long a trap lasts, in milliseconds. A run has room for more short traps, but only the longest outlasts a failure
@@ -18,6 +19,10 @@ const DOWNTIMES_MS: [u64; 5] = [0, 0, 50, 500, 2_500];
 
 /// How long the partition after a crash outlasts the restart, in milliseconds. The longer ones leave time for an election.
 const AFTERMATH_LENGTHS_MS: [u64; 4] = [500, 2_500, 4_000, 4_000];
+
+/// How many writes a node gets at most on its way to a crash point. Programs for these tests tend to compact their log
+/// every 10 to 250 writes. Longer bursts would slow down the search of all programs that never do.
+const BURST_LENGTHS: [(u64, u32); 3] = [(30, 3), (120, 2), (300, 1)];
 
 /// The partition in which a round waits for its crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +81,13 @@ pub(super) struct Plan {
     /// Whether the writes after the crash go to the key of the write at which it was aimed. That can hide the loss of a
     /// register, but shows an offset or a version that is used twice.
     pub rewrites_target_key: bool,
+    /// Whether a key that has a value gets the workload's other kind of write, such as a compare-and-set.
+    pub updates_values: bool,
+    /// Where the crash falls if a node stores files. With `None`, it follows a write as for any other node.
+    pub crash_point: Option<CrashPoint>,
+    pub burst_length: u64,
+    /// Where a node that stores files crashes again after its restart.
+    pub recovery_crash_point: Option<CrashPoint>,
 }
 
 impl Plan {
@@ -125,6 +137,10 @@ impl Plan {
             ),
             aftermath_length: choose_millis(rng, &AFTERMATH_LENGTHS_MS),
             rewrites_target_key: rng.random_bool(0.3),
+            updates_values: rng.random(),
+            crash_point: rng.random_bool(0.5).then(|| CrashPoint::sample(rng)),
+            burst_length: choose(rng, &BURST_LENGTHS),
+            recovery_crash_point: rng.random_bool(0.3).then(|| CrashPoint::sample(rng)),
         }
     }
 }
