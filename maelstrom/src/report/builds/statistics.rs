@@ -3,6 +3,8 @@
 //! The unit is the run. Parts of a run cannot stand in for more runs, because they share whatever holds for the whole
 //! run, such as a node's random choices at startup.
 //!
+//! With two runs, the interval covers only 95 % if one build varies far more than the other.
+//!
 //! Paired samples get the narrower of both intervals, so the error rates add up (Bonferroni): 0.5 % for Welch's test
 //! and 0.1 % for the paired test. That is 3 % for the five metrics of a comparison, and leaves room below 5 % for
 //! metrics that are not normally distributed. The paired test has the smaller share because it matters where the seed
