@@ -4,7 +4,8 @@
 
 use std::io::{self, Write, stdout};
 
-use broadcast::{Broadcast, Variant, Windows};
+use broadcast::strategy::Strategy;
+use broadcast::{Broadcast, Windows};
 use eddy_harness::check::Verdict;
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
@@ -35,13 +36,13 @@ fn main() -> io::Result<()> {
         )
     };
     let lesson_steps = [
-        ("flood", Variant::Flood),
-        ("retry", Variant::Retry),
-        ("gossip", Variant::Gossip),
-        ("star", Variant::Star),
-        ("tree", Variant::Tree),
-        ("batches", Variant::Batches),
-        ("timed", Variant::Timed),
+        ("flood", Strategy::Flood),
+        ("retry", Strategy::Retry),
+        ("gossip", Strategy::Gossip),
+        ("star", Strategy::Star),
+        ("tree", Strategy::Tree),
+        ("batches", Strategy::Batches),
+        ("timed", Strategy::Timed),
     ];
     for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) =
@@ -49,7 +50,7 @@ fn main() -> io::Result<()> {
         add_row(name, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) =
-        measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
+        measure_with_and_without_partitions(|cx: &Context| Strategy::Simple.node(cx));
     add_row("simple", fault_free, partitioned)?;
     // `Windows` limits how long a node may delay values in order to batch them.
     let batching_presets = [

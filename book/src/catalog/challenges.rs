@@ -55,25 +55,30 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "unique-ids",
             workload::UniqueIds,
-            steps_from_enum(THREE_NODES, |step: unique_ids::Strategy, cx| step.node(cx)),
+            steps_from_enum(THREE_NODES, |step: unique_ids::strategy::Strategy, cx| {
+                step.node(cx)
+            }),
         ),
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps_from_enum(FIVE_NODES, |step: broadcast::Variant, cx| Ok(step.node(cx))),
+            steps_from_enum(FIVE_NODES, |step: broadcast::strategy::Strategy, cx| {
+                Ok(step.node(cx))
+            }),
         ),
         challenge(
             "g-counter",
             workload::GCounter,
-            steps_from_enum(
-                THREE_NODES,
-                |step: g_counter::Variant, cx| Ok(step.node(cx)),
-            ),
+            steps_from_enum(THREE_NODES, |step: g_counter::strategy::Strategy, cx| {
+                Ok(step.node(cx))
+            }),
         ),
         challenge(
             "kafka",
             workload::Kafka,
-            steps_from_enum(THREE_NODES, |step: kafka::Variant, cx| Ok(step.node(cx))),
+            steps_from_enum(THREE_NODES, |step: kafka::strategy::Strategy, cx| {
+                Ok(step.node(cx))
+            }),
         ),
         challenge(
             "txn-rw-register",

@@ -1,14 +1,15 @@
 //! Public items that are kept for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 //!
-//! Adding a variant to [`Strategy`] would break callers that match on it exhaustively. New strategies are therefore
-//! added only to [`Variant`].
+//! [`Strategy`] and [`Variant`] are the lists of strategies as they were released. Add a new strategy only to
+//! `src/strategy.rs`.
 
 pub mod steps;
+mod variant;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::Variant;
+pub use self::variant::Variant;
 
 /// A broadcast strategy: either a step of the lesson or the hardened (fault-tolerant) solution. [`Variant`] offers the
 /// same strategies and a few more.

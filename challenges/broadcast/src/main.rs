@@ -5,7 +5,8 @@
 
 use std::process::ExitCode;
 
-use broadcast::{Variant, Windows};
+use broadcast::Windows;
+use broadcast::strategy::Strategy;
 use clap::{Parser, ValueEnum};
 
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
@@ -13,7 +14,7 @@ use clap::{Parser, ValueEnum};
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
     /// The trade-off between message count and latency. Used by --strategy hardened.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,

@@ -14,8 +14,7 @@ use crate::{Broadcast, Windows, simple};
 
 /// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `hardened`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// Send each value to all neighbors once. Incorrect if messages are lost.
     Flood,
     /// Retry each message until it is acknowledged.
@@ -33,7 +32,7 @@ pub enum Variant {
     /// Schedule each batch to reach the hub just before the hub's next batch leaves.
     Timed,
     /// Add incarnations to the one-file solution, so that a leaf can restart.
-    Incarnations = 9,
+    Incarnations,
     /// Add heartbeats, and log all values on all nodes, so that the hub can restart.
     Heartbeats,
     /// Replace a hub that does not answer. Two stars can stay apart after a partition.
@@ -41,22 +40,17 @@ pub enum Variant {
     /// Survive restarts, replace a dead hub, and merge the stars when it returns.
     Failover,
     /// The hardened solution: scheduled batches, in a star whose hub can be replaced.
-    #[value(name = "hardened", alias = "rounds")]
-    Rounds = 8, // The number is part of the released API.
+    #[value(alias = "rounds")]
+    Hardened,
 }
 
-impl Variant {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Rounds;
-
-    /// Creates a node of this variant.
+impl Strategy {
+    /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         self.node_with(cx, Windows::balanced())
     }
 
     /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    #[doc(hidden)]
     pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
         match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),

@@ -1,14 +1,15 @@
 //! Public items that are kept only for backward compatibility. The rest of this crate does not use them.
 //!
-//! A new variant of [`Strategy`] would break callers that match on the enum exhaustively. New strategies are therefore
-//! added only to [`Variant`], the enum that replaces `Strategy`.
+//! [`Strategy`] and [`Variant`] are the lists of strategies as they were released. Add a new strategy only to
+//! `src/strategy.rs`.
 
 pub mod steps;
+mod variant;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::Variant;
+pub use self::variant::Variant;
 use crate::share::Share;
 
 /// A way to implement the counter. This enum has the same strategies as [`Variant`], except for `Variant::Simple`.

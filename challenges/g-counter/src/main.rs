@@ -7,14 +7,15 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use g_counter::{Ack, Variant};
+use g_counter::Ack;
+use g_counter::strategy::Strategy;
 
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
     /// When to acknowledge an add. Used by --strategy hardened.
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,

@@ -12,8 +12,7 @@ use crate::{Ack, GCounter, simple};
 
 /// A value of `--strategy`. It selects one of the lesson's intermediate steps, or one of the two complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
     OneKey,
     /// Update the sum with compare-and-set. Wrong: reads can be stale.
@@ -27,22 +26,17 @@ pub enum Variant {
     /// The one-file solution: cache every node's total, and update this node's total with compare-and-set.
     Simple,
     /// The hardened solution: versioned keys, group commit, and a cache that is refreshed on demand.
-    #[value(name = "hardened", alias = "versions")]
-    Versions,
+    #[value(alias = "versions")]
+    Hardened,
 }
 
-impl Variant {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Versions;
-
-    /// Creates a node of this variant.
+impl Strategy {
+    /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         self.node_with(cx, Ack::SeqKv, Ack::SeqKv.period())
     }
 
     /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    #[doc(hidden)]
     pub fn node_with(self, cx: &Context, ack: Ack, period: Duration) -> AnyNode {
         match self {
             Self::OneKey => AnyNode::new(step1_one_key::MyNode::new(cx)),

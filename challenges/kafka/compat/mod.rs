@@ -1,15 +1,16 @@
 //! Public items that exist only for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 //!
-//! Callers may match on [`Strategy`] exhaustively, and a new variant would break such a match. New strategies are
-//! therefore added only to [`Variant`].
+//! [`Strategy`] and [`Variant`] are the lists of strategies as they were released. Add a new strategy only to
+//! `src/strategy.rs`.
 
 pub mod steps;
+mod variant;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use self::steps::node::StepNode;
-use crate::Variant;
+pub use self::variant::Variant;
 
 /// A strategy for storing the Kafka-style logs. The lesson presents the strategies in this order. The enum [`Variant`]
 /// contains all of these strategies, and also `Variant::Simple`.

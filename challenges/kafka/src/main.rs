@@ -8,14 +8,15 @@ use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use glomers::{AnyNode, Context, Result};
-use kafka::{Kafka, Settings, Variant};
+use kafka::strategy::Strategy;
+use kafka::{Kafka, Settings};
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
     /// Number of nodes that must store a message before it is acknowledged. Used by --strategy hardened.
     /// [default: half of the nodes, rounded up, and at least 3]
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
@@ -43,7 +44,7 @@ impl Arguments {
     fn node(&self, cx: &Context) -> Result<AnyNode> {
         let settings = self.settings(cx.nodes().len());
         match (self.strategy, self.min_in_sync) {
-            (Variant::Hardened, Some(count)) => Kafka::new(cx, settings)
+            (Strategy::Hardened, Some(count)) => Kafka::new(cx, settings)
                 .with_min_in_sync(count as usize)
                 .map(AnyNode::new),
             _ => Ok(self.strategy.node_with(cx, settings)),

@@ -15,8 +15,7 @@ use crate::{Kafka, Settings, simple};
 /// A value of `--strategy`. It selects one of the lesson's intermediate implementations (*steps*), or one of the two
 /// complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// Keep the logs in memory. Wrong: if there are several nodes, each has different logs.
     Memory,
     /// Keep the logs in lin-kv, using plain reads and writes. Wrong: concurrent appends overwrite each other.
@@ -30,7 +29,7 @@ pub enum Variant {
     /// Replicate each message to all nodes. If any node is down, `send` requests have to wait.
     Copies,
     /// Keep one journal, which all followers fetch. Wrong: the leader must not restart.
-    Synchronous = 7,
+    Synchronous,
     /// Wait only for the in-sync replicas, so that a follower may die. Wrong: the leader must not restart.
     Isr,
     /// Replace a dead leader through lin-kv. Wrong: a restarted leader leads with an empty journal.
@@ -40,22 +39,17 @@ pub enum Variant {
     /// Add epochs. This step survives partitions, and the crash of any minority of the nodes.
     Failover,
     /// The hardened solution: in-sync replicas, with failover of leaders and followers.
-    #[value(name = "hardened", alias = "in-sync")]
-    InSync = 6, // Callers can observe the discriminant with `as`, so it must not change.
+    #[value(alias = "in-sync")]
+    Hardened,
 }
 
-impl Variant {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::InSync;
-
-    /// Creates a node of this variant.
+impl Strategy {
+    /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         self.node_with(cx, Settings::for_cluster(cx.nodes().len()))
     }
 
     /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    #[doc(hidden)]
     pub fn node_with(self, cx: &Context, settings: Settings) -> AnyNode {
         match self {
             Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),

@@ -4,8 +4,9 @@
 
 #[deprecated(note = "use `Strategy`")]
 pub mod steps;
+mod strategy;
 
-use crate::Strategy;
+pub use self::strategy::Strategy;
 
 /// Exposes the solution in `simple.rs` under its former name, and implements the `Step` trait for it.
 pub mod node_count {

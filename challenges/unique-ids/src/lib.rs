@@ -5,18 +5,19 @@
 //! - [`hardened`] has [`UniqueIds`], the default solution.
 
 pub mod hardened;
+#[doc(hidden)]
+pub mod strategy;
 
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
-mod strategy;
 mod watched;
 
 pub use hardened::{Reply, Request, UniqueIds};
-pub use strategy::Strategy;
 
 #[path = "../compat/mod.rs"]
 mod compat;
+pub use compat::Strategy;
 #[doc(hidden)]
 #[deprecated]
 #[allow(deprecated, reason = "these paths are deprecated too")]

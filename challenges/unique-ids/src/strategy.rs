@@ -21,15 +21,11 @@ pub enum Strategy {
     /// restarts.
     Timestamp,
     /// The hardened solution: the node's name, an increasing timestamp, and a random number for each start.
-    #[value(name = "hardened", alias = "incarnation")]
-    Incarnation,
+    #[value(alias = "incarnation")]
+    Hardened,
 }
 
 impl Strategy {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Incarnation;
-
     /// Creates a node that follows this strategy.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
-//! Tests each broadcast strategy (`Variant`) against the *adversary*. The adversary is a nemesis that watches the run
+//! Tests each broadcast strategy against the *adversary*. The adversary is a nemesis that watches the run
 //! to find the coordinating node, and then attacks that node.
 
-use broadcast::Variant;
+use broadcast::strategy::Strategy;
 use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 
@@ -13,14 +13,14 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
         .run(config.load())
 }
 
-fn assert_strategy_survives(strategy: Variant) {
+fn assert_strategy_survives(strategy: Strategy) {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         run_strategy(config, strategy)
     });
@@ -36,47 +36,47 @@ fn rounds_strategy_survives_the_adversary() {
 #[test]
 #[ignore = "a long search"]
 fn simple_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Simple);
+    assert_strategy_survives(Strategy::Simple);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn failover_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Failover);
+    assert_strategy_survives(Strategy::Failover);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn timed_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Timed);
+    assert_strategy_survives(Strategy::Timed);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn batches_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Batches);
+    assert_strategy_survives(Strategy::Batches);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn tree_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Tree);
+    assert_strategy_survives(Strategy::Tree);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn star_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Star);
+    assert_strategy_survives(Strategy::Star);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn gossip_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Gossip);
+    assert_strategy_survives(Strategy::Gossip);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn retry_strategy_survives_the_adversary() {
-    assert_strategy_survives(Variant::Retry);
+    assert_strategy_survives(Strategy::Retry);
 }

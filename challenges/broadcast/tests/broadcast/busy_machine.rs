@@ -1,6 +1,7 @@
 //! Tests the hardened solution on a busy machine, and prints the costs that the README of `dissemination` compares.
 
-use broadcast::{Variant, Windows};
+use broadcast::Windows;
+use broadcast::strategy::Strategy;
 use eddy_harness::nemesis::{Delays, Fault, Partition, PartitionKind};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
@@ -31,7 +32,7 @@ fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solutio
             "median {median:?}, max {max:?}"
         );
         let one_file = Simulation::new(seed)
-            .nodes(25, |cx: &Context| Variant::Simple.node(cx))
+            .nodes(25, |cx: &Context| Strategy::Simple.node(cx))
             .latency(Latency::constant(ms(100)));
         let cost = run.messages_per_op();
         let one_file_cost = on_busy_machine(one_file).run(load()).messages_per_op();

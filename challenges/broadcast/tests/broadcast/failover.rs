@@ -3,7 +3,7 @@
 use std::iter;
 use std::time::Duration;
 
-use broadcast::Variant;
+use broadcast::strategy::Strategy;
 use eddy_harness::nemesis::{Fault, Kill, Pause, Target};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Swarm, for_seeds, ms, secs};
@@ -18,7 +18,7 @@ use crate::steps::cluster;
 #[test]
 fn challenge_3d_meets_message_and_latency_targets() {
     for_seeds(1, |seed| {
-        let run = cluster(seed, 25, Variant::Failover).run(load());
+        let run = cluster(seed, 25, Strategy::Failover).run(load());
         run.assert_valid();
         assert!(run.messages_per_op() <= 1.35, "{}", run.messages_per_op());
         assert!(run.stable_latency(0.5) < ms(400));
@@ -46,7 +46,7 @@ fn longest_delay_among_leaves(run: &Run) -> Duration {
 #[test]
 fn dead_hub_delays_values_by_less_than_three_seconds() {
     for_seeds(1, |seed| {
-        for strategy in [Variant::Failover, Variant::Rounds] {
+        for strategy in [Strategy::Failover, Strategy::Hardened] {
             // The seeds kill the hub at different points of a round.
             let killed_at = secs(4) + ms(seed.0 % 10 * 40);
             let run = cluster(seed, 25, strategy)
@@ -69,9 +69,9 @@ fn paused_hub_stalls_only_the_strategy_without_failover() {
         run.assert_valid();
         longest_delay_among_leaves(&run)
     };
-    assert!(delay(Variant::Simple) > secs(7));
-    assert!(delay(Variant::Failover) < secs(3));
-    assert!(delay(Variant::Rounds) < secs(3));
+    assert!(delay(Strategy::Simple) > secs(7));
+    assert!(delay(Strategy::Failover) < secs(3));
+    assert!(delay(Strategy::Hardened) < secs(3));
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
     swarm.for_each(10, |config| {
         let run = config
             .simulation()
-            .nodes(config.nodes, |cx: &Context| Variant::Failover.node(cx))
+            .nodes(config.nodes, |cx: &Context| Strategy::Failover.node(cx))
             .run(config.load());
         if run.kills() == 0 {
             return run.assert_valid();
@@ -110,7 +110,7 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
 
 /// Starts the second of three nodes. The test plays the other two.
 fn start_n1() -> ControlledNode {
-    ControlledNode::start("n1", &["n0", "n1", "n2"], |cx| Variant::Failover.node(cx)).unwrap()
+    ControlledNode::start("n1", &["n0", "n1", "n2"], |cx| Strategy::Failover.node(cx)).unwrap()
 }
 
 /// Returns a batch with the whole log of an incarnation.

@@ -1,8 +1,8 @@
-//! Tests the strengths and weaknesses of each broadcast strategy (`Variant`). The broadcast lesson (this crate's
+//! Tests the strengths and weaknesses of each broadcast strategy. The broadcast lesson (this crate's
 //! README) introduces the strategies one at a time, so they are also called *steps*. The names 3c, 3d and 3e refer to
 //! parts of Fly.io's broadcast challenge.
 
-use broadcast::Variant;
+use broadcast::strategy::Strategy;
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
@@ -13,14 +13,14 @@ use glomers::Context;
 
 use crate::common::load;
 
-pub fn cluster(seed: Seed, node_count: usize, strategy: Variant) -> Simulation {
+pub fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(100)))
 }
 
 /// Runs a strategy under the load and partitions of challenge 3c.
-fn run_with_partitions(seed: Seed, strategy: Variant) -> Run {
+fn run_with_partitions(seed: Seed, strategy: Strategy) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(10.0)
         .time_limit(secs(20));
@@ -39,21 +39,21 @@ fn lost_count(run: &Run) -> usize {
 #[test]
 fn flood_loses_values_in_a_partition() {
     for_seeds(3, |seed| {
-        assert!(lost_count(&run_with_partitions(seed, Variant::Flood)) > 0);
+        assert!(lost_count(&run_with_partitions(seed, Strategy::Flood)) > 0);
     });
 }
 
 #[test]
 fn steps_after_flood_survive_a_partition() {
     let steps = [
-        Variant::Retry,
-        Variant::Gossip,
-        Variant::Star,
-        Variant::Tree,
-        Variant::Batches,
-        Variant::Timed,
-        Variant::Failover,
-        Variant::Rounds,
+        Strategy::Retry,
+        Strategy::Gossip,
+        Strategy::Star,
+        Strategy::Tree,
+        Strategy::Batches,
+        Strategy::Timed,
+        Strategy::Failover,
+        Strategy::Hardened,
     ];
     for_seeds(3, |seed| {
         for step in steps {
@@ -63,7 +63,7 @@ fn steps_after_flood_survive_a_partition() {
 }
 
 /// Runs a shortened version of challenge 3d.
-fn run_without_faults(strategy: Variant) -> Run {
+fn run_without_faults(strategy: Strategy) -> Run {
     let run = cluster(Seed(1), 25, strategy).run(load().time_limit(secs(5)));
     run.assert_valid();
     run
@@ -72,7 +72,7 @@ fn run_without_faults(strategy: Variant) -> Run {
 #[test]
 fn retry_sends_twice_as_many_messages_as_flood() {
     let [flood, retry] =
-        [Variant::Flood, Variant::Retry].map(|step| run_without_faults(step).messages_per_op());
+        [Strategy::Flood, Strategy::Retry].map(|step| run_without_faults(step).messages_per_op());
     assert_eq!(retry, 2.0 * flood);
 }
 
@@ -80,7 +80,7 @@ fn retry_sends_twice_as_many_messages_as_flood() {
 /// 600 ms. `stable_latency` takes a quantile: 0.5 is the median, and 1.0 is the maximum.
 #[test]
 fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
-    let run = run_without_faults(Variant::Gossip);
+    let run = run_without_faults(Strategy::Gossip);
     assert!(run.stable_latency(0.5) < secs(1));
     assert!((ms(600)..secs(2)).contains(&run.stable_latency(1.0)));
 }
@@ -88,10 +88,10 @@ fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
 #[test]
 fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
     let steps = [
-        (Variant::Star, 25.0),
-        (Variant::Batches, 3.6),
-        (Variant::Timed, 2.2),
-        (Variant::Rounds, 1.1),
+        (Strategy::Star, 25.0),
+        (Strategy::Batches, 3.6),
+        (Strategy::Timed, 2.2),
+        (Strategy::Hardened, 1.1),
     ];
     for (step, max_messages_per_op) in steps {
         let run = run_without_faults(step);

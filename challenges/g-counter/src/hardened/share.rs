@@ -11,8 +11,6 @@ use serde::Deserializer;
 use serde::de::Error as _;
 use serde_json::value::{RawValue, to_raw_value};
 
-pub use crate::compat::share::*;
-
 /// The stored share of a node. Shares are ordered by version, so a newer share is greater than an older share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Share {
@@ -30,13 +28,6 @@ impl Share {
         let version = self.version + 1;
         Share { version, total }
     }
-}
-
-/// Reads a total with or without quotes. Earlier releases wrote a total beyond 64 bits as a string.
-fn read_total<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u128, D::Error> {
-    let json = Box::<RawValue>::deserialize(deserializer)?;
-    let digits = json.get().trim_matches('"');
-    digits.parse().map_err(D::Error::custom)
 }
 
 /// Claims this node's share for the current process by incrementing the share's version. Returns the updated share. If
@@ -123,6 +114,15 @@ async fn with_retries<T>(
 ) -> Result<T> {
     cx.retry_patiently(Backoff::default(), attempt).await
 }
+
+/// Reads a total with or without quotes. Earlier releases wrote a total beyond 64 bits as a string.
+fn read_total<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u128, D::Error> {
+    let json = Box::<RawValue>::deserialize(deserializer)?;
+    let digits = json.get().trim_matches('"');
+    digits.parse().map_err(D::Error::custom)
+}
+
+pub use crate::compat::share::*;
 
 #[cfg(test)]
 mod tests {

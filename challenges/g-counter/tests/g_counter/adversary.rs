@@ -1,8 +1,8 @@
 //! Tests the counter's strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
-//! *strategy* is one implementation of the counter, and the enum `Variant` lists the strategies.
+//! *strategy* is one implementation of the counter, and the enum `Strategy` lists the strategies.
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
-use g_counter::Variant;
+use g_counter::strategy::Strategy;
 use glomers::Context;
 
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
@@ -13,7 +13,7 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
 
-fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
@@ -22,7 +22,7 @@ fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
 
 /// Asserts that the adversary finds no bug in `strategy`. The nodes communicate only through the key-value store, so
 /// there is no traffic between them.
-fn assert_strategy_survives(strategy: Variant) {
+fn assert_strategy_survives(strategy: Strategy) {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
         run_strategy(config, strategy)
     });
@@ -38,14 +38,14 @@ fn versions_strategy_survives_adversary() {
 #[test]
 #[ignore = "a long search"]
 fn simple_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::Simple);
+    assert_strategy_survives(Strategy::Simple);
 }
 
 /// The `change-first` strategy writes to the store before each read, so that the read is not stale.
 #[test]
 #[ignore = "a long search"]
 fn change_first_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::ChangeFirst);
+    assert_strategy_survives(Strategy::ChangeFirst);
 }
 
 /// In the `own-key` strategy, each node writes its total to its own key in the key-value store. Concurrent adds cause
@@ -56,6 +56,6 @@ fn change_first_strategy_survives_adversary() {
 fn adversary_finds_lost_update_in_own_key_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
     assert_adversary_finds_bug(swarm, |config| {
-        has_anomaly(&run_strategy(config, Variant::OwnKey))
+        has_anomaly(&run_strategy(config, Strategy::OwnKey))
     });
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use g_counter::Variant;
+use g_counter::strategy::Strategy;
 use glomers::{Context, Link, Seams};
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 /// Starts node n0 and sends it `request`. The node talks to a fake seq-kv in which `key` holds the string `"foreign"`.
 /// Returns `Ok` with the node's reply, or `Err` with the error message if the node exits.
-fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
+fn run_with_foreign_value(variant: Strategy, key: &str, request: Value) -> Result<Value, String> {
     let (link, to_node, mut from_node) = Link::in_memory();
     let send = |src: &str, body: Value| {
         let message = json!({"src": src, "dest": "n0", "body": body});
@@ -65,7 +65,7 @@ fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result
 fn hardened_node_exits_and_reports_the_invalid_value() {
     for key in ["n0", "n1"] {
         let read = json!({"type": "read", "msg_id": 1});
-        let error = run_with_foreign_value(Variant::Hardened, key, read).unwrap_err();
+        let error = run_with_foreign_value(Strategy::Hardened, key, read).unwrap_err();
         let expected = format!(r#"key "{key}" of seq-kv holds "foreign""#);
         assert!(error.contains(&expected), "{error}");
     }
@@ -74,7 +74,7 @@ fn hardened_node_exits_and_reports_the_invalid_value() {
 #[test]
 fn simple_strategy_rejects_the_add() {
     let add = json!({"type": "add", "msg_id": 1, "delta": 1});
-    let reply = run_with_foreign_value(Variant::Simple, "n0", add).unwrap();
+    let reply = run_with_foreign_value(Strategy::Simple, "n0", add).unwrap();
     assert_eq!(reply["type"], "error");
     assert!(
         reply["text"]

@@ -1,11 +1,11 @@
-//! Tests `Variant::Simple`, the short solution that fits in one source file. Set `EDDY_SEEDS=200` to run these tests
+//! Tests `Strategy::Simple`, the short solution that fits in one source file. Set `EDDY_SEEDS=200` to run these tests
 //! with more seeds.
 
 use eddy_harness::nemesis::{Fault, Kill, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use g_counter::Variant;
+use g_counter::strategy::Strategy;
 use glomers::{AnyNode, Context};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::load;
 use crate::reads::assert_reads_are_fresh;
 
 fn node(cx: &Context) -> AnyNode {
-    Variant::Simple.node(cx)
+    Strategy::Simple.node(cx)
 }
 
 /// Uses the settings of Fly.io's challenge 4, the grow-only counter.
@@ -47,7 +47,7 @@ fn total_beyond_64_bits_passes_through_seq_kv_exactly() {
     });
     let nodes = ["n0", "n1"].map(str::to_owned);
     let expected = format!(r#""value":{}"#, 3 * u128::from(u64::MAX));
-    for variant in [Variant::Simple, Variant::Hardened] {
+    for variant in [Strategy::Simple, Strategy::Hardened] {
         let run = Simulation::new(1)
             .nodes(2, move |cx: &Context| variant.node(cx))
             .commands(Schedule::parse(&requests.join("\n"), &nodes).unwrap())

@@ -1,5 +1,5 @@
 //! Tests that each step of the lesson succeeds or fails as the lesson describes. Each step has its own strategy, and
-//! the enum `Variant` lists the strategies.
+//! the enum `Strategy` lists the strategies.
 
 use eddy_harness::check::Verdict;
 use eddy_harness::check::counter::CounterAnalysis;
@@ -8,12 +8,12 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
-use g_counter::Variant;
+use g_counter::strategy::Strategy;
 use glomers::Context;
 
 use crate::load;
 
-fn cluster(seed: Seed, strategy: Variant) -> Simulation {
+fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(3, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(10)))
@@ -24,7 +24,7 @@ fn schedule(commands: &str) -> Schedule {
     Schedule::parse(commands, &node_names).expect("the schedule is valid")
 }
 
-fn run(seed: Seed, strategy: Variant) -> Run {
+fn run(seed: Seed, strategy: Strategy) -> Run {
     cluster(seed, strategy).run(load().time_limit(secs(10)))
 }
 
@@ -54,7 +54,7 @@ fn one_key_strategy_loses_a_concurrent_add() {
     "#;
     for_seeds(5, |seed| {
         let load = Load::of(workload::GCounter).rate(0.0).time_limit(secs(2));
-        let run = cluster(seed, Variant::OneKey)
+        let run = cluster(seed, Strategy::OneKey)
             .commands(schedule(commands))
             .run(load);
         let (max_read, expected_sum) = max_read_and_expected_sum(&run);
@@ -68,7 +68,7 @@ fn one_key_strategy_loses_a_concurrent_add() {
 #[test]
 fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
     let has_stale_read = |seed| {
-        let run = run(Seed(seed), Variant::CompareAndSet);
+        let run = run(Seed(seed), Strategy::CompareAndSet);
         let (max_read, expected_sum) = max_read_and_expected_sum(&run);
         assert_eq!(max_read, expected_sum);
         run.verdict() == Verdict::Invalid
@@ -82,10 +82,10 @@ fn steps_after_compare_and_set_are_valid_without_restarts() {
     // `ChangeFirst` writes to the store before each read, and `OwnKey` gives each node a separate key. `Memory` serves
     // reads from a cache, and `Versions` stores a version number with each node's count.
     let steps = [
-        Variant::ChangeFirst,
-        Variant::OwnKey,
-        Variant::Memory,
-        Variant::Hardened,
+        Strategy::ChangeFirst,
+        Strategy::OwnKey,
+        Strategy::Memory,
+        Strategy::Hardened,
     ];
     for_seeds(3, |seed| {
         for step in steps {
@@ -101,8 +101,8 @@ fn own_key_strategy_needs_one_round_trip_per_add() {
     // The 1.0 quantile is the maximum.
     let max_add_latency = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
     // In the `ChangeFirst` strategy, all nodes still add to one shared key.
-    let shared_key_latency = max_add_latency(Variant::ChangeFirst);
-    let own_key_latency = max_add_latency(Variant::OwnKey);
+    let shared_key_latency = max_add_latency(Strategy::ChangeFirst);
+    let own_key_latency = max_add_latency(Strategy::OwnKey);
     assert!(shared_key_latency > ms(60), "{shared_key_latency:?}");
     assert!(own_key_latency < ms(25), "{own_key_latency:?}");
 }
@@ -110,10 +110,10 @@ fn own_key_strategy_needs_one_round_trip_per_add() {
 #[test]
 fn message_cost_of_each_step_is_in_expected_range() {
     let steps = [
-        (Variant::ChangeFirst, 4.0..5.0),
-        (Variant::OwnKey, 4.0..5.0),
-        (Variant::Memory, 0.7..1.0),
-        (Variant::Hardened, 0.5..0.7),
+        (Strategy::ChangeFirst, 4.0..5.0),
+        (Strategy::OwnKey, 4.0..5.0),
+        (Strategy::Memory, 0.7..1.0),
+        (Strategy::Hardened, 0.5..0.7),
     ];
     for (step, expected_range) in steps {
         let messages_per_op = run(Seed(1), step).messages_per_op();
@@ -136,7 +136,7 @@ fn restart_breaks_memory_strategy_but_not_versions_strategy() {
             .run(load().time_limit(secs(10)))
     };
     for_seeds(3, |seed| {
-        assert_eq!(run(seed, Variant::Memory).verdict(), Verdict::Invalid);
-        run(seed, Variant::Hardened).assert_valid();
+        assert_eq!(run(seed, Strategy::Memory).verdict(), Verdict::Invalid);
+        run(seed, Strategy::Hardened).assert_valid();
     });
 }

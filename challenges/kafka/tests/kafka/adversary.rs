@@ -1,11 +1,11 @@
 //! Runs several implementations of the Kafka-style log against the *adversary*, a nemesis that watches the traffic and
-//! attacks the current leader. Each implementation is called a *strategy*, and is selected by a `Variant`.
+//! attacks the current leader. Each implementation is called a *strategy*, and is selected by a `Strategy`.
 
 use eddy_harness::check::log::ErrorType;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use kafka::Variant;
+use kafka::strategy::Strategy;
 
 use crate::analysis;
 use test_support::attack::{
@@ -18,7 +18,7 @@ fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
 
-fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
@@ -34,7 +34,7 @@ fn is_vacuous(run: &Run) -> bool {
 
 /// Asserts that a strategy survives the adversary. `traffic` says whether the strategy's nodes send messages to each
 /// other. The network duplicates no messages, because the tested strategies would append a duplicated message twice.
-fn assert_strategy_survives(strategy: Variant, traffic: Traffic) {
+fn assert_strategy_survives(strategy: Strategy, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
         .without(&[FaultKind::Duplication]);
@@ -59,32 +59,32 @@ fn in_sync_strategy_survives_adversary_and_one_kill() {
 #[test]
 #[ignore = "a long search"]
 fn simple_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::Simple, Traffic::BetweenNodes);
+    assert_strategy_survives(Strategy::Simple, Traffic::BetweenNodes);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn failover_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::Failover, Traffic::BetweenNodes);
+    assert_strategy_survives(Strategy::Failover, Traffic::BetweenNodes);
 }
 
 /// The `Copies` strategy replicates each message to all nodes.
 #[test]
 #[ignore = "a long search"]
 fn copies_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::Copies, Traffic::BetweenNodes);
+    assert_strategy_survives(Strategy::Copies, Traffic::BetweenNodes);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn leader_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::Leader, Traffic::BetweenNodes);
+    assert_strategy_survives(Strategy::Leader, Traffic::BetweenNodes);
 }
 
 #[test]
 #[ignore = "a long search"]
 fn compare_and_set_strategy_survives_adversary() {
-    assert_strategy_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
+    assert_strategy_survives(Strategy::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
 /// The `Leader` strategy loses a log when that log's leader is killed. This test therefore lets the adversary kill
@@ -93,7 +93,7 @@ fn compare_and_set_strategy_survives_adversary() {
 #[ignore = "a long search"]
 fn adversary_finds_data_loss_in_leader_strategy() {
     assert_adversary_finds_bug(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
-        let run = run_strategy(config, Variant::Leader);
+        let run = run_strategy(config, Strategy::Leader);
         has_anomaly(&run) && !is_vacuous(&run)
     });
 }

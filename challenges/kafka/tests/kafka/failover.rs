@@ -1,4 +1,4 @@
-//! Tests whole clusters of `Variant::Failover`, the last step of `FAILOVER.md`.
+//! Tests whole clusters of `Strategy::Failover`, the last step of `FAILOVER.md`.
 
 use std::ops::Range;
 
@@ -10,12 +10,12 @@ use eddy_harness::simulation::{FaultKind, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::AnyNode;
 use glomers::prelude::*;
-use kafka::Variant;
+use kafka::strategy::Strategy;
 
 use super::{assert_all_ok, load, node_of, requests};
 
 fn node(cx: &Context) -> AnyNode {
-    Variant::Failover.node(cx)
+    Strategy::Failover.node(cx)
 }
 
 fn three_nodes(seed: Seed) -> Simulation {

@@ -1,10 +1,10 @@
-//! Tests the rules of `Variant::Failover` that matter only in a precise order of events. Each test runs n0, and plays
+//! Tests the rules of `Strategy::Failover` that matter only in a precise order of events. Each test runs n0, and plays
 //! the other nodes and lin-kv. `../rules.toml` lists the rules that the lesson's own commands test.
 
 use std::time::Duration;
 
 use glomers::Context;
-use kafka::Variant;
+use kafka::strategy::Strategy;
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
@@ -25,7 +25,7 @@ fn member(node: &str) -> Value {
 impl Cluster {
     /// Returns a cluster of three nodes, which n0 leads in epoch 1.
     fn with_in_sync_followers(followers: &[&str]) -> Self {
-        let make_node = |cx: &Context| Variant::Failover.node(cx);
+        let make_node = |cx: &Context| Strategy::Failover.node(cx);
         let mut cluster = Self {
             n0: ControlledNode::start("n0", &["n0", "n1", "n2"], make_node).unwrap(),
             record: Value::Null,

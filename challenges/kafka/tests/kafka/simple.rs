@@ -1,4 +1,4 @@
-//! Tests the one-file solution, `Variant::Simple`. To try more seeds, set `EDDY_SEEDS`, for example to 200.
+//! Tests the one-file solution, `Strategy::Simple`. To try more seeds, set `EDDY_SEEDS`, for example to 200.
 
 use eddy_harness::history::Kind;
 use eddy_harness::net::{EventKind, Latency};
@@ -6,13 +6,13 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
-use kafka::Variant;
+use kafka::strategy::Strategy;
 use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
 
 fn node(cx: &Context) -> AnyNode {
-    Variant::Simple.node(cx)
+    Strategy::Simple.node(cx)
 }
 
 #[test]

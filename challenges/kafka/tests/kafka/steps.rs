@@ -1,5 +1,5 @@
 //! Tests that each step of the lesson behaves as the lesson describes, including the step's known bugs. Each step is
-//! one strategy (a `Variant`) for implementing the logs.
+//! one strategy for implementing the logs.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -13,7 +13,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, WarningKind, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
-use kafka::{Strategy, Variant};
+use kafka::strategy::Strategy;
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
@@ -21,14 +21,14 @@ use super::{analysis, load, requests};
 
 /// Creates a cluster with 1 ms of latency. With zero latency, a reply would follow its request immediately, and no
 /// other event could occur in between.
-fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
+fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(1)))
 }
 
 /// Runs 1,000 operations per second for 2 s. This is a shortened version of Fly.io's challenges 5a to 5c.
-fn run_without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
+fn run_without_faults(seed: Seed, nodes: usize, strategy: Strategy) -> Run {
     let load = load(nodes, 1000.0).time_limit(secs(2));
     cluster(seed, nodes, strategy).run(load)
 }
@@ -39,7 +39,7 @@ fn error_types(run: &Run) -> BTreeSet<ErrorType> {
 
 #[test]
 fn memory_strategy_is_valid_on_one_node() {
-    let run = run_without_faults(Seed(1), 1, Variant::Memory);
+    let run = run_without_faults(Seed(1), 1, Strategy::Memory);
     run.assert_valid();
     assert_eq!(run.messages_per_op(), 0.0);
 }
@@ -47,7 +47,7 @@ fn memory_strategy_is_valid_on_one_node() {
 #[test]
 fn memory_and_read_write_strategies_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
-        for step in [Variant::Memory, Variant::ReadWrite] {
+        for step in [Strategy::Memory, Strategy::ReadWrite] {
             let errors = error_types(&run_without_faults(seed, 2, step));
             assert!(
                 errors.contains(&ErrorType::InconsistentOffsets),
@@ -60,10 +60,10 @@ fn memory_and_read_write_strategies_reuse_offsets_on_two_nodes() {
 #[test]
 fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
     let steps = [
-        (Variant::CompareAndSet, 20.0),
-        (Variant::Leader, 2.5),
-        (Variant::Copies, 3.5),
-        (Variant::InSync, 0.5),
+        (Strategy::CompareAndSet, 20.0),
+        (Strategy::Leader, 2.5),
+        (Strategy::Copies, 3.5),
+        (Strategy::Hardened, 0.5),
     ];
     for (step, max_messages_per_op) in steps {
         let run = run_without_faults(Seed(1), 2, step);
@@ -90,7 +90,7 @@ fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<Wa
 /// The library's step has compare-and-set, but keeps committed offsets in memory, like the first half of step 3.
 #[test]
 fn committed_offsets_in_memory_are_not_listed_on_another_node() {
-    let warnings = warnings(|cx| Strategy::CompareAndSet.node(cx));
+    let warnings = warnings(|cx| kafka::Strategy::CompareAndSet.node(cx));
     assert!(
         warnings.contains(&WarningKind::UnreplicatedOffset),
         "{warnings:?}"
@@ -99,7 +99,7 @@ fn committed_offsets_in_memory_are_not_listed_on_another_node() {
 
 #[test]
 fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
-    for step in [Variant::CompareAndSet, Variant::Leader, Variant::Copies] {
+    for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
         let warnings = warnings(move |cx| step.node(cx));
         assert!(warnings.is_empty(), "{step:?}: {warnings:?}");
     }
@@ -107,7 +107,11 @@ fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
 
 #[test]
 fn library_steps_are_valid_on_two_nodes() {
-    for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
+    for step in [
+        kafka::Strategy::CompareAndSet,
+        kafka::Strategy::Leader,
+        kafka::Strategy::Copies,
+    ] {
         Simulation::new(1)
             .nodes(2, move |cx: &Context| step.node(cx))
             .latency(Latency::constant(ms(1)))
@@ -121,14 +125,14 @@ fn library_steps_are_valid_on_two_nodes() {
 fn poll_omits_keys_without_messages() {
     let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
     let steps = [
-        Variant::Memory,
-        Variant::ReadWrite,
-        Variant::CompareAndSet,
-        Variant::Leader,
-        Variant::Simple,
-        Variant::Copies,
-        Variant::Failover,
-        Variant::InSync,
+        Strategy::Memory,
+        Strategy::ReadWrite,
+        Strategy::CompareAndSet,
+        Strategy::Leader,
+        Strategy::Simple,
+        Strategy::Copies,
+        Strategy::Failover,
+        Strategy::Hardened,
     ];
     for step in steps {
         let run = cluster(Seed(1), 1, step)
@@ -149,12 +153,12 @@ fn poll_omits_keys_without_messages() {
 #[test]
 fn message_with_an_integer_beyond_64_bits_is_refused() {
     let steps = [
-        Variant::Simple,
-        Variant::Synchronous,
-        Variant::Isr,
-        Variant::Takeover,
-        Variant::Incarnations,
-        Variant::Failover,
+        Strategy::Simple,
+        Strategy::Synchronous,
+        Strategy::Isr,
+        Strategy::Takeover,
+        Strategy::Incarnations,
+        Strategy::Failover,
     ];
     let cases = [
         ("1180591620717411303425", true),
@@ -174,7 +178,7 @@ fn message_with_an_integer_beyond_64_bits_is_refused() {
 }
 
 /// Runs three nodes. Kills the first node at 2 s, and restarts it after `downtime`.
-fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
+fn run_with_kill(seed: Seed, strategy: Strategy, downtime: Duration) -> Run {
     let kill = Kill::of(Target::Node(0)).between(secs(2), secs(2) + downtime);
     let run = cluster(seed, 3, strategy)
         .nemesis(kill)
@@ -200,7 +204,7 @@ fn sends_acked_during_outage(run: &Run) -> usize {
 #[test]
 fn leader_strategy_loses_logs_when_a_node_is_killed() {
     for_seeds(1, |seed| {
-        let errors = error_types(&run_with_kill(seed, Variant::Leader, ms(100)));
+        let errors = error_types(&run_with_kill(seed, Strategy::Leader, ms(100)));
         // Acknowledged messages are gone, or their offsets were reused.
         let loss_errors = [ErrorType::Unseen, ErrorType::InconsistentOffsets];
         assert!(
@@ -214,8 +218,8 @@ fn leader_strategy_loses_logs_when_a_node_is_killed() {
 #[test]
 fn copies_strategy_loses_nothing_but_acknowledges_no_sends_during_an_outage() {
     for_seeds(1, |seed| {
-        run_with_kill(seed, Variant::Copies, ms(100)).assert_valid();
-        let run = run_with_kill(seed, Variant::Copies, secs(4));
+        run_with_kill(seed, Strategy::Copies, ms(100)).assert_valid();
+        let run = run_with_kill(seed, Strategy::Copies, secs(4));
         run.assert_valid();
         assert_eq!(sends_acked_during_outage(&run), 0);
     });
@@ -224,7 +228,7 @@ fn copies_strategy_loses_nothing_but_acknowledges_no_sends_during_an_outage() {
 #[test]
 fn in_sync_strategy_keeps_acknowledging_sends_during_an_outage() {
     for_seeds(1, |seed| {
-        let run = run_with_kill(seed, Variant::InSync, secs(4));
+        let run = run_with_kill(seed, Strategy::Hardened, secs(4));
         run.assert_valid();
         assert!(sends_acked_during_outage(&run) > 80);
     });
