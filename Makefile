@@ -69,9 +69,9 @@ help:
 TESTS := $(CARGO) test --locked --workspace --test
 RUN_TESTS = $(strip $(SEED_SETTINGS) scripts/run-tests $(CARGO) test --locked --no-fail-fast $(FILTER))
 
-test: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
+test check-core: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
 # Tests in real time mostly wait, so one thread per core would leave cores idle.
-test ci: export RUST_TEST_THREADS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
+test ci check-core: export RUST_TEST_THREADS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
 .PHONY: test
 test: ## Runs the project's own tests of the runtime, the solutions and Eddy
@@ -84,6 +84,21 @@ ci: lint ## Checks format and lints, and runs the ignored tests, which are slow 
 .PHONY: verify
 verify: ## Runs every check of a release, with all seeds; with NO_SKIPS=1 a missing tool is a failure
 	@CARGO="$(CARGO)" scripts/verify
+
+CORE_CHALLENGES := $(addprefix --package=,echo unique-ids broadcast g-counter kafka challenge-cli dissemination)
+RUNTIME := --package=glomers
+# These tests of tests/project only read files. Several others build the `eddy` program.
+LESSON_TESTS := claims:: layout:: links:: lesson_commands:: lesson_exercises:: lesson_rules:: lesson_steps::
+
+.PHONY: check-core
+check-core: ## Checks format, lints and tests of the runtime and challenges 1 to 5
+	$(if $(FILTER),$(error $@ takes no FILTER. For one package, use make check-NAME FILTER=$(FILTER)))
+	$(CARGO) fmt $(RUNTIME) $(CORE_CHALLENGES) --check
+	$(CARGO) clippy $(RUNTIME) $(CORE_CHALLENGES) --all-targets --locked -- -D warnings
+	$(RUN_TESTS) $(RUNTIME) --lib --test runtime
+	$(RUN_TESTS) $(RUNTIME) --doc
+	$(RUN_TESTS) $(RUNTIME) --test project -- $(LESSON_TESTS)
+	$(RUN_TESTS) $(CORE_CHALLENGES)
 
 check-%: ## Checks format, lints and tests of one package, such as broadcast or eddy
 	$(CARGO) fmt -p $* --check
@@ -160,7 +175,7 @@ sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
 .PHONY: mutants
 mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs are rejected
 	$(SEARCH_SETTINGS) EDDY_WORKLOADS=$(WORKLOADS) $(TESTS) mutants -- --ignored --nocapture mutant_is_accepted sentences_about
-	$(if $(WORKLOADS),,$(TESTS) maelstrom_options --test bench -- --ignored sentences_about)
+	$(if $(WORKLOADS),,$(TESTS) '*' -- --ignored sentences_about_every_step sentences_about_small_values)
 
 .PHONY: bench
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part

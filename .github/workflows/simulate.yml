@@ -63,7 +63,7 @@ jobs:
       - name: Large clusters recover within their bounds
         if: ${{ !cancelled() }}
         run: |
-          cargo test --locked --workspace --test large_clusters -- --ignored
+          cargo test --locked --workspace -- --ignored claims::large_clusters
   container:
     strategy:
       fail-fast: false

@@ -68,7 +68,8 @@ fn targets_whose_tests_are_turned_off_have_none() {
                 "bin" => sources(file),
                 _ => continue,
             };
-            let has_tests = text.contains("#[test]") || text.contains("#[cfg(test)]");
+            // An indented `#[test]` without `#[cfg(test)]` is in a macro, which declares tests in other crates.
+            let has_tests = text.contains("\n#[test]") || text.contains("#[cfg(test)]");
             assert!(
                 target["test"] == true || !has_tests,
                 "{file:?} has tests: remove `test = false` from its Cargo.toml"
@@ -107,6 +108,36 @@ fn harness_alone_has_the_features_that_it_has_in_the_workspace() {
         different.is_empty(),
         "the workspace enables more features of {different:#?}; enable them in the harness's Cargo.toml too"
     );
+}
+
+#[test]
+fn check_core_builds_neither_the_book_nor_another_challenge() {
+    let output = Command::new("make")
+        .args(["--dry-run", "check-core"])
+        .env_remove("MAKEFLAGS")
+        .current_dir(root())
+        .output();
+    let commands = stdout(output.unwrap());
+    let selection: Vec<&str> = commands
+        .split_whitespace()
+        .filter(|word| word.starts_with("--package=") || *word == "--workspace")
+        .collect();
+    let packages = packages_with_features(&selection);
+    let ours: BTreeSet<&str> = packages
+        .iter()
+        .filter(|package| package.contains(env!("CARGO_MANIFEST_DIR")))
+        .filter_map(|package| package.split(' ').next())
+        .collect();
+    let challenges = ["echo", "unique-ids", "broadcast", "g-counter", "kafka"];
+    let libraries = ["glomers", "challenge-cli", "dissemination"];
+    let for_tests = [
+        "eddy-checkers",
+        "eddy-harness",
+        "story-audit",
+        "test-support",
+    ];
+    let expected = challenges.into_iter().chain(libraries).chain(for_tests);
+    assert_eq!(ours, expected.collect());
 }
 
 #[test]
@@ -463,7 +494,7 @@ fn help_starts_with_the_targets_of_a_learner_and_lists_each_target_once() {
         "test",
     ];
     assert_eq!(names[..5], first);
-    for name in first.into_iter().chain(["ci", "sim-NAME"]) {
+    for name in first.into_iter().chain(["ci", "check-core", "sim-NAME"]) {
         assert_eq!(
             names.iter().filter(|listed| **listed == name).count(),
             1,

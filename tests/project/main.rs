@@ -1,7 +1,9 @@
 //! Checks of the repository itself: its documents and its scripts.
 
 mod build;
+mod claims;
 mod compile;
+mod contract;
 mod layout;
 mod lesson_commands;
 mod lesson_exercises;

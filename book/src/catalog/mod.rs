@@ -2,8 +2,6 @@
 //! *steps*. The catalog lists these steps and their default settings.
 
 mod challenges;
-#[doc(hidden)]
-pub mod solutions;
 
 use std::rc::Rc;
 
@@ -155,8 +153,7 @@ impl Step {
     }
 
     /// Creates the node factory for a new run.
-    #[doc(hidden)]
-    pub fn node_factory(&self) -> MakeNode {
+    pub(crate) fn node_factory(&self) -> MakeNode {
         (self.create_node_factory)()
     }
 }

@@ -2,6 +2,8 @@
 
 pub mod attack;
 pub mod book_module;
+#[doc(hidden)]
+pub mod claims;
 pub mod conditions;
 #[doc(hidden)]
 pub mod contract;

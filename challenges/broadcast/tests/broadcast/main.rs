@@ -5,6 +5,7 @@ mod adversary;
 mod as_processes;
 mod busy_machine;
 mod challenges;
+mod claims;
 mod common;
 mod compat;
 mod delivery;

@@ -1,6 +1,7 @@
 //! Tests the echo node in a simulated cluster.
 
 mod adversary;
+mod claims;
 mod lesson;
 mod process;
 mod transcript;

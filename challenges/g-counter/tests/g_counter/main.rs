@@ -5,6 +5,7 @@
 //! node acknowledges an add after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
 
 mod adversary;
+mod claims;
 mod compat;
 mod every_order;
 mod foreign_value;

@@ -1,6 +1,7 @@
 //! Tests the grow-only set in simulation.
 
 mod adversary;
+mod claims;
 mod every_order;
 mod lower_bound;
 mod options;

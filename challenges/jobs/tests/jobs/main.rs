@@ -1,6 +1,7 @@
 //! Tests of the `jobs` challenge, in which a cluster distributes jobs among workers. The tests run in virtual time.
 
 mod adversary;
+mod claims;
 mod cluster;
 mod cost;
 mod every_order;

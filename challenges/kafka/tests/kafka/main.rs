@@ -2,6 +2,7 @@
 //! [`swarm`]), the lesson's step-by-step solutions ([`steps`]), and the command line ([`options`]).
 
 mod adversary;
+mod claims;
 mod crashes;
 mod every_order;
 mod failover;

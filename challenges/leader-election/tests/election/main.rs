@@ -1,6 +1,7 @@
 //! Integration tests of leader election. Most of them run in simulation.
 
 mod adversary;
+mod claims;
 mod clocks;
 mod cluster;
 mod compat;

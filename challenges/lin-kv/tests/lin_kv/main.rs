@@ -6,6 +6,7 @@
 
 mod adversary;
 mod backup;
+mod claims;
 mod cluster;
 mod cost;
 mod data_dir;

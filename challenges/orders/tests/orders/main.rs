@@ -2,6 +2,7 @@
 
 mod adversary;
 mod broken_invariant;
+mod claims;
 mod cluster;
 mod compat;
 mod cost;

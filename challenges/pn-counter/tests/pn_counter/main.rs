@@ -1,6 +1,7 @@
 //! Tests the PN-Counter in simulation.
 
 mod adversary;
+mod claims;
 mod every_order;
 mod options;
 mod overflow;

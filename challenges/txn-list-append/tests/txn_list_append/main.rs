@@ -4,6 +4,7 @@
 //! transaction commits by swapping that pointer with compare-and-set.
 
 mod adversary;
+mod claims;
 mod data_dir;
 mod every_order;
 mod recovery;

@@ -9,6 +9,7 @@
 
 mod adversary;
 mod checks;
+mod claims;
 mod detection;
 mod every_order;
 mod faults;

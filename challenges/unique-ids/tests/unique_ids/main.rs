@@ -1,6 +1,7 @@
 //! Tests the unique ID generator in simulation, under partitions, clock skew, crashes and pauses.
 
 mod adversary;
+mod claims;
 mod ids;
 mod steps;
 

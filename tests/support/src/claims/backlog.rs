@@ -10,8 +10,8 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::steering::Command;
 
-use super::table::{Row, rows};
-use super::{MAX_LATENCY, cut, node_names, schedule};
+use super::challenge::with_options;
+use super::{Challenge, MAX_LATENCY, cut, node_names, schedule};
 
 const NODES: usize = 3;
 
@@ -27,55 +27,52 @@ const HEALS_AT: Duration = secs(15);
 /// An idle node has its background task, and may have a call to each peer in progress.
 const MAX_IDLE_TASKS: usize = NODES * NODES;
 
-/// The solutions whose tasks grow for as long as a partition lasts and clients keep sending. `challenges/README.md`
-/// names them.
-const GROWS_IN_A_PARTITION: [&str; 2] = ["txn-rw-register", "lin-kv"];
-
-#[test]
-#[ignore = "simulates every solution"]
-fn tasks_do_not_pile_up_after_a_burst() {
-    for row in rows() {
-        let mut load = row.load().rate(100.0).concurrency(100 * NODES);
-        if row.has_queues() {
-            load = load
-                .option("capacities", 1)
-                .option("ms-per-unit", 50)
-                .option("load", 5);
-        }
-        let [early, late] = count_tasks(&row, load, 0, 2 * CUT_AT);
-        let counts = format!("{} has {early} and then {late} tasks", row.challenge);
-        assert!(late <= early + MAX_IDLE_TASKS, "tasks pile up: {counts}");
-        if row.has_queues() {
-            assert!(late > MAX_IDLE_TASKS, "there was no backlog: {counts}");
-        }
+pub fn tasks_do_not_pile_up_after_a_burst(challenge: &Challenge) {
+    let mut load = challenge.light_load().rate(100.0).concurrency(100 * NODES);
+    if let Some(loads) = challenge.queue_loads {
+        load = with_options(load, loads.excessive);
+    }
+    let [early, late] = count_tasks(challenge, load, 0, 2 * CUT_AT);
+    let counts = format!("{} has {early} and then {late} tasks", challenge.name);
+    assert!(late <= early + MAX_IDLE_TASKS, "tasks pile up: {counts}");
+    if challenge.queue_loads.is_some() {
+        assert!(late > MAX_IDLE_TASKS, "there was no backlog: {counts}");
     }
 }
 
-#[test]
-#[ignore = "simulates every solution"]
-fn tasks_pile_up_only_where_stated_while_clients_keep_sending() {
-    for row in rows() {
-        // Each node is cut off in turn, so that one of the runs hits the leader, if there is one.
-        let counts: Vec<[usize; 2]> = (0..NODES)
-            .map(|node| count_tasks(&row, row.load().concurrency(10 * NODES), node, HEALS_AT))
-            .collect();
-        assert_eq!(
-            counts
-                .iter()
-                .any(|[early, late]| *late > early + 2 * MAX_IDLE_TASKS),
-            GROWS_IN_A_PARTITION.contains(&&*row.challenge),
-            "{} has these tasks early and late in each partition: {counts:?}",
-            row.challenge
-        );
-    }
+pub fn tasks_pile_up_only_where_stated_while_clients_keep_sending(challenge: &Challenge) {
+    // Each node is cut off in turn, so that one of the runs hits the leader, if there is one.
+    let counts: Vec<[usize; 2]> = (0..NODES)
+        .map(|node| {
+            count_tasks(
+                challenge,
+                challenge.light_load().concurrency(10 * NODES),
+                node,
+                HEALS_AT,
+            )
+        })
+        .collect();
+    assert_eq!(
+        counts
+            .iter()
+            .any(|[early, late]| *late > early + 2 * MAX_IDLE_TASKS),
+        challenge.grows_in_a_partition,
+        "{} has these tasks early and late in each partition: {counts:?}",
+        challenge.name
+    );
 }
 
 /// Cuts off one node, and returns the cluster's tasks early and late in the partition. Clients send requests until
 /// `load_ends_at`. Panics if tasks are left over in the end.
-fn count_tasks(row: &Row, load: Load, isolated: usize, load_ends_at: Duration) -> [usize; 2] {
+fn count_tasks(
+    challenge: &Challenge,
+    load: Load,
+    isolated: usize,
+    load_ends_at: Duration,
+) -> [usize; 2] {
     let seed = Seed(0);
     let mut nodes = node_names(NODES);
-    let factory = NodeFactory::new(row.node_factory());
+    let factory = NodeFactory::new(challenge.step("simple").node_factory());
     let mut host = CountingHost {
         host: SimulatedHost::new(factory, &nodes, seed).expect("the host starts"),
         counts: Vec::new(),
@@ -89,14 +86,14 @@ fn count_tasks(row: &Row, load: Load, isolated: usize, load_ends_at: Duration) -
             (load_ends_at, Command::Traffic { rate: 0.0 }),
             (HEALS_AT, Command::Heal),
         ]))
-        .note(&row.challenge)
+        .note(challenge.name)
         .run_on(&mut host, load.time_limit(COUNT_AT[2] + secs(1)))
         .assert_safe();
     let [early, late, idle] = host.counts.try_into().expect("the run outlasts the counts");
     assert!(
         idle <= MAX_IDLE_TASKS,
         "{} has {idle} tasks left over",
-        row.challenge
+        challenge.name
     );
     [early, late]
 }

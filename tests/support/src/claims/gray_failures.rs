@@ -1,6 +1,6 @@
 //! Simulates each cell of the table of slow and half-connected nodes in `challenges/README.md`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -9,15 +9,13 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Command;
-use glomers::Context;
 use rand::RngExt;
 use serde_json::Value;
 
+use super::challenge::with_options;
 use super::lasting_fault::{BEGINS_AT, ENDS_AT, GRACE, assert_serve};
-use super::table::{Row, cells_under};
-use super::{MAX_LATENCY, cut, node_names, schedule};
-
-const HEADINGS: &str = "| challenge | strategy | slow node | half-connected node |";
+use super::table::{GRAY_FAILURE_HEADINGS, rows};
+use super::{Challenge, MAX_LATENCY, cut, node_names, schedule};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Fault {
@@ -35,14 +33,8 @@ impl Fault {
     }
 }
 
-#[test]
-#[ignore = "simulates every solution"]
-fn majority_serves_beside_a_slow_or_half_connected_node_where_stated() {
-    for cells in cells_under(HEADINGS) {
-        let row = Row {
-            challenge: cells[0].clone(),
-            faults: BTreeMap::new(),
-        };
+pub fn majority_serves_beside_a_slow_or_half_connected_node_where_stated(challenge: &Challenge) {
+    for cells in rows(challenge, GRAY_FAILURE_HEADINGS) {
         let strategy = &cells[1];
         for (fault, cell) in [Fault::Slow, Fault::HalfConnected]
             .into_iter()
@@ -53,13 +45,14 @@ fn majority_serves_beside_a_slow_or_half_connected_node_where_stated() {
                 "some" | "may stall" => false,
                 _ => panic!("{cell:?} is not in the table's legend: {cells:?}"),
             };
-            let case = format!("{} {strategy} under {fault:?}", row.challenge);
+            let case = format!("{} {strategy} under {fault:?}", challenge.name);
             for_seeds(1, |seed| {
                 let is_small = fault == Fault::Slow && seed.0.is_multiple_of(2);
                 let mut nodes = node_names(if is_small { 3 } else { 5 });
                 let mut had_effect = false;
                 for _ in 0..nodes.len() {
-                    let (run, has_hit_messages) = simulate(&row, strategy, fault, &nodes, seed);
+                    let (run, has_hit_messages) =
+                        simulate(challenge, strategy, fault, &nodes, seed);
                     run.assert_safe();
                     if must_serve {
                         assert_serve(&case, &run, &fault.healthy_nodes(&nodes), BEGINS_AT + GRACE);
@@ -74,13 +67,14 @@ fn majority_serves_beside_a_slow_or_half_connected_node_where_stated() {
 }
 
 /// Gives the fault to the first of `nodes`. Returns the run, and whether the fault hit any message.
-fn simulate(row: &Row, strategy: &str, fault: Fault, nodes: &[String], seed: Seed) -> (Run, bool) {
-    let steps = row.catalog_entry().steps;
-    let step = steps.iter().find(|step| step.name == strategy);
-    let make_node = step
-        .expect("the challenge has that strategy")
-        .node_factory();
-    let factory = NodeFactory::new(move |cx: &Context| make_node(cx));
+fn simulate(
+    challenge: &Challenge,
+    strategy: &str,
+    fault: Fault,
+    nodes: &[String],
+    seed: Seed,
+) -> (Run, bool) {
+    let factory = NodeFactory::new(challenge.step(strategy).node_factory());
     let names = node_names(nodes.len());
     let mut host = DelayingHost {
         host: SimulatedHost::new(factory, &names, seed).expect("the host starts"),
@@ -111,11 +105,10 @@ fn simulate(row: &Row, strategy: &str, fault: Fault, nodes: &[String], seed: See
             ));
         }
     }
-    let load = if row.has_queues() {
-        // Under a lighter load, the hardened solution sends no job to a peer.
-        row.load().option("load", 0.3).concurrency(20 * nodes.len())
+    let load = if let Some(loads) = challenge.queue_loads {
+        with_options(challenge.light_load(), loads.shared).concurrency(20 * nodes.len())
     } else {
-        row.load().concurrency(2 * nodes.len())
+        challenge.light_load().concurrency(2 * nodes.len())
     };
     let run = Simulation::new(seed)
         .node_count(nodes.len())
@@ -123,7 +116,7 @@ fn simulate(row: &Row, strategy: &str, fault: Fault, nodes: &[String], seed: See
         .commands(schedule(timeline))
         .note(format_args!(
             "{} {strategy}, {fault:?} {}",
-            row.challenge, nodes[0]
+            challenge.name, nodes[0]
         ))
         .run_on(&mut host, load.time_limit(ENDS_AT + secs(1)));
     let has_hit_messages = host.delayed_count > 0 || run.net().dropped > 0;

@@ -9,7 +9,7 @@ use eddy_harness::edn::{json_text, parse_json};
 use eddy_harness::seed::Seed;
 use eddy_harness::service::{self, Service, ServiceOptions};
 use eddy_harness::simulation::{ms, secs};
-use glomers::{AnyNode, Context, Link, Result, Seams, serve};
+use glomers::{Context, Link, Seams, serve};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::{JoinHandle, spawn_local};
 use tokio::time::{Instant, sleep};
 
-type MakeNode = Rc<dyn Fn(&Context) -> Result<AnyNode>>;
+use crate::claims::{MakeNode, Step};
 
 pub const NODES: [&str; 3] = ["n0", "n1", "n2"];
 
@@ -54,7 +54,7 @@ struct Message<'a> {
 
 impl Cluster {
     /// Starts all nodes.
-    pub fn start(make_node: MakeNode) -> Self {
+    pub fn start(step: &Step) -> Self {
         let network = Network {
             inputs: BTreeMap::new(),
             services: BTreeMap::from_iter(service::all(ServiceOptions::default())),
@@ -62,7 +62,7 @@ impl Cluster {
             recorded: None,
         };
         let cluster = Self {
-            make_node,
+            make_node: Rc::new(step.node_factory()),
             started_at: Instant::now(),
             counter: Cell::new(0),
             running: RefCell::default(),

@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use book::catalog::solutions::Solution;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::{Distribution, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Simulation, secs};
 use eddy_harness::workload::Topology;
-use glomers::Context;
 use rand::RngExt;
+
+use super::Solution;
 
 /// One choice of Maelstrom's options.
 pub struct Options {
@@ -70,9 +70,8 @@ impl Options {
 
     /// Returns the cluster and its faults.
     pub fn simulation(&self, solution: &Solution, seed: Seed) -> Simulation {
-        let make_node = solution.step.node_factory();
         let simulation = Simulation::new(seed)
-            .nodes(self.nodes, move |cx: &Context| make_node(cx))
+            .nodes(self.nodes, solution.step.node_factory())
             .latency(self.latency)
             .note(format_args!("{} with {self}", solution.name()));
         match self.partition_interval_s {
@@ -83,13 +82,16 @@ impl Options {
 
     /// Returns the workload and its clients.
     pub fn load(&self, solution: &Solution) -> Load {
-        let load = Load::of_any(solution.challenge.workload.clone())
+        let load = solution
+            .challenge
+            .load()
             .rate(self.rate.into())
             .concurrency(self.clients_per_node * self.nodes)
             .time_limit(secs(self.time_limit_s));
-        let topology = self.topology.map(|name| ("topology", name));
-        let options = solution.challenge.options.iter().copied().chain(topology);
-        options.fold(load, |load, (name, value)| load.option(name, value))
+        match self.topology {
+            Some(name) => load.option("topology", name),
+            None => load,
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads the table of tolerated faults in `challenges/README.md`, and compares it with the solutions' headers.
+//! Reads the tables in `challenges/README.md`, and compares the tolerated faults with the solutions' headers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -6,9 +6,17 @@ use std::path::{Path, PathBuf};
 
 use eddy_harness::simulation::FaultKind;
 
+use super::Challenge;
+
+pub(super) const CRASH_HEADINGS: &str =
+    "| challenge | one-file | `failover` | hardened | where an acknowledged write is |";
+
+pub(super) const GRAY_FAILURE_HEADINGS: &str =
+    "| challenge | strategy | slow node | half-connected node |";
+
 /// A fault that has a column in the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fault {
+pub(super) enum Fault {
     Split,
     Ring,
     OneWay,
@@ -63,7 +71,7 @@ const COLUMNS: [Column; 8] = [
 
 /// The requests that must succeed while a fault lasts. The text below the table defines the values.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Service {
+pub(super) enum Service {
     All,
     AllButLossy,
     Quorum,
@@ -71,20 +79,41 @@ pub enum Service {
     MayStall,
 }
 
-/// What one solution claims.
-pub struct Row {
-    pub challenge: String,
-    pub faults: BTreeMap<Fault, Service>,
+fn fault_headings() -> String {
+    let headings = COLUMNS.map(|column| column.heading).join(" | ");
+    format!("| solution | {headings} |")
 }
 
-pub fn rows() -> Vec<Row> {
-    let headings = COLUMNS.map(|column| column.heading).join(" | ");
-    let rows = cells_under(&format!("| solution | {headings} |"));
-    rows.iter().map(|cells| parse_row(cells)).collect()
+/// Returns the names of the challenges that have a row in any of the tables.
+pub fn listed_challenges() -> BTreeSet<String> {
+    [CRASH_HEADINGS, &fault_headings(), GRAY_FAILURE_HEADINGS]
+        .into_iter()
+        .flat_map(cells_under)
+        .map(|cells| cells[0].clone())
+        .collect()
+}
+
+/// Returns the cells of a challenge's rows in the table that starts with the line `headings`.
+pub(super) fn rows(challenge: &Challenge, headings: &str) -> Vec<Vec<String>> {
+    let mut rows = cells_under(headings);
+    rows.retain(|cells| cells[0] == challenge.name);
+    rows
+}
+
+/// Returns the cells of a challenge's row. Panics unless the table has exactly one such row.
+pub(super) fn only_row(challenge: &Challenge, headings: &str) -> Vec<String> {
+    let mut rows = rows(challenge, headings);
+    assert_eq!(
+        rows.len(),
+        1,
+        "{} needs one row in challenges/README.md, under {headings}",
+        challenge.name
+    );
+    rows.remove(0)
 }
 
 /// Returns the cells of each row of the table in `challenges/README.md` that starts with the line `headings`.
-pub fn cells_under(headings: &str) -> Vec<Vec<String>> {
+fn cells_under(headings: &str) -> Vec<Vec<String>> {
     let page = fs::read_to_string(challenges().join("README.md")).expect("the page exists");
     let (_, table) = page
         .split_once(headings)
@@ -103,7 +132,9 @@ pub fn cells_under(headings: &str) -> Vec<Vec<String>> {
         .collect()
 }
 
-fn parse_row(cells: &[String]) -> Row {
+/// Returns the faults that the one-file solution tolerates.
+pub(super) fn tolerated_faults(challenge: &Challenge) -> BTreeMap<Fault, Service> {
+    let cells = only_row(challenge, &fault_headings());
     assert_eq!(cells.len(), 1 + COLUMNS.len(), "cells in {cells:?}");
     let mut faults = BTreeMap::new();
     for (column, cell) in COLUMNS.iter().zip(&cells[1..]) {
@@ -118,14 +149,11 @@ fn parse_row(cells: &[String]) -> Row {
         };
         faults.insert(column.fault, service);
     }
-    Row {
-        challenge: cells[0].clone(),
-        faults,
-    }
+    faults
 }
 
-pub fn challenges() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges")
+fn challenges() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../challenges")
 }
 
 /// Returns the faults that follow "tolerates" or "survives" in a sentence of a source file's header.
@@ -150,24 +178,11 @@ fn claimed_faults(source: &str) -> BTreeSet<Fault> {
         .collect()
 }
 
-#[test]
-fn every_solution_has_a_row_that_matches_its_header() {
-    let rows = rows();
-    let mut solution_count = 0;
-    for folder in fs::read_dir(challenges()).unwrap().map(Result::unwrap) {
-        let path = folder.path().join("src/simple.rs");
-        if !path.exists() {
-            continue;
-        }
-        solution_count += 1;
-        let Some(row) = rows.iter().find(|row| folder.file_name() == *row.challenge) else {
-            panic!("{path:?} needs a row in the table of faults in challenges/README.md");
-        };
-        assert_eq!(
-            claimed_faults(&fs::read_to_string(&path).unwrap()),
-            row.faults.keys().copied().collect(),
-            "what {path:?} \"tolerates\" (left) differs from its row in challenges/README.md (right)"
-        );
-    }
-    assert_eq!(rows.len(), solution_count, "a row has no solution");
+pub fn header_matches_the_table_of_faults(challenge: &Challenge) {
+    let path = challenges().join(challenge.name).join("src/simple.rs");
+    assert_eq!(
+        claimed_faults(&fs::read_to_string(&path).unwrap()),
+        tolerated_faults(challenge).into_keys().collect(),
+        "what {path:?} \"tolerates\" (left) differs from its row in challenges/README.md (right)"
+    );
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use book::catalog::solutions::Solution;
 use eddy_harness::check::Finding;
 use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::net::{Distribution, Latency};
@@ -18,70 +17,29 @@ const NOTHING_TO_CHECK: &str = "empty-transaction-graph";
 
 /// The conditions under which a solution has to serve requests.
 pub struct Limits {
-    /// The highest supported [latency](high_latency).
-    max_latency: Duration,
+    /// The highest supported latency, which few messages may exceed.
+    pub max_latency: Duration,
     /// The one anomaly that a higher latency may cause.
-    anomaly_if_slow: Option<&'static str>,
+    pub anomaly_if_slow: Option<&'static str>,
     /// The number of nodes that may be cut off from the others.
-    max_cut_off: usize,
+    pub max_cut_off: usize,
 }
 
 impl Limits {
-    /// Returns the limits of a solution in a cluster of `nodes`, or `None` if it must be valid under any options.
-    pub fn of(solution: &Solution, nodes: usize) -> Option<Self> {
-        let raft = Self {
+    /// Returns the limits of a solution that needs a quorum of its `nodes`, and a latency of at most 100 ms.
+    pub fn of_quorum(nodes: usize) -> Self {
+        Self {
             max_latency: ms(100),
             anomaly_if_slow: None,
             max_cut_off: (nodes - 1) / 2,
-        };
-        Some(match (solution.challenge.name, solution.is_hardened) {
-            ("lin-kv", _) | ("txn-list-append", true) => raft,
-            ("txn-list-append", false) => Self {
-                max_latency: ms(500 / nodes as u64),
-                max_cut_off: nodes,
-                ..raft
-            },
-            // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 4 s must fit into the 10 s
-            // before the final reads. A round trip must also stay below the call timeout of 1 s.
-            ("g-counter", false) => Self {
-                max_latency: ms(1500 / (nodes as u64 + 1)).min(ms(400)),
-                anomaly_if_slow: Some("wrong-sum"),
-                max_cut_off: nodes,
-            },
-            ("kafka", is_hardened) => Self {
-                max_latency: Duration::MAX,
-                max_cut_off: if is_hardened { raft.max_cut_off } else { 0 },
-                ..raft
-            },
-            ("leader-election", _) => Self {
-                max_latency: ms(75),
-                anomaly_if_slow: Some("no-agreement"),
-                ..raft
-            },
-            ("orders", false) => Self {
-                anomaly_if_slow: Some("no-final-answer"),
-                max_cut_off: nodes,
-                ..raft
-            },
-            ("orders", true) => Self {
-                anomaly_if_slow: Some("no-final-answer"),
-                max_cut_off: raft.max_cut_off.min(1),
-                ..raft
-            },
-            ("jobs", _) => Self {
-                anomaly_if_slow: Some("repeated"),
-                max_cut_off: nodes,
-                ..raft
-            },
-            _ => return None,
-        })
+        }
     }
 
     /// Returns whether the limits explain why a run is not valid.
     ///
     /// A run without an anomaly is still invalid if some kind of operation never succeeds. That is not the solution's
     /// fault if it served most of the requests that it had to serve, of which there may be none.
-    pub fn explain(&self, latency: Latency, run: &Run) -> bool {
+    pub(super) fn explain(&self, latency: Latency, run: &Run) -> bool {
         let is_slow = high_latency(latency) > self.max_latency;
         let is_allowed = |finding: &Finding| {
             finding.anomaly == NOTHING_TO_CHECK

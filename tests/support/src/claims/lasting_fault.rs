@@ -10,41 +10,28 @@ use eddy_harness::steering::Command;
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
-use super::super::limits::is_unserved;
-use super::table::{Fault, Row, Service, rows};
-use super::{MAX_LATENCY, RATE, cut, node_names, schedule};
+use super::limits::is_unserved;
+use super::table::{Fault, Service, tolerated_faults};
+use super::{Challenge, MAX_LATENCY, RATE, cut, node_names, schedule};
 
 /// How long a cluster may take to adapt after a fault begins or ends. Maelstrom waits as long before its final reads.
-pub const GRACE: Duration = secs(10);
+pub(super) const GRACE: Duration = secs(10);
 
 /// How long requests are observed after that, and how long each of them may take.
 const WINDOW: Duration = secs(5);
 
 /// The fault outlasts the grace period, the window, and the window's last request.
-pub const BEGINS_AT: Duration = secs(5);
-pub const ENDS_AT: Duration = secs(25);
+pub(super) const BEGINS_AT: Duration = secs(5);
+pub(super) const ENDS_AT: Duration = secs(25);
 
-/// The solutions whose nodes send each other nothing, so that a network fault has no message to hit.
-const WITHOUT_PEER_MESSAGES: [&str; 5] = [
-    "echo",
-    "unique-ids",
-    "g-counter",
-    "txn-list-append",
-    "orders",
-];
-
-#[test]
-#[ignore = "slow"]
-fn solutions_serve_during_and_after_each_fault() {
-    for row in rows() {
-        for (&fault, &service) in &row.faults {
-            for_seeds(2, |seed| assert_tolerates(&row, fault, service, seed));
-        }
+pub fn one_file_solution_serves_during_and_after_each_fault(challenge: &Challenge) {
+    for (fault, service) in tolerated_faults(challenge) {
+        for_seeds(2, |seed| assert_tolerates(challenge, fault, service, seed));
     }
 }
 
-fn assert_tolerates(row: &Row, fault: Fault, service: Service, seed: Seed) {
-    let case = format!("{} under {fault:?}", row.challenge);
+fn assert_tolerates(challenge: &Challenge, fault: Fault, service: Service, seed: Seed) {
+    let case = format!("{} under {fault:?}", challenge.name);
     let mut rng = seed.stream(&case);
     let mut nodes = node_names(if seed.0.is_multiple_of(2) { 3 } else { 5 });
     nodes.shuffle(&mut rng);
@@ -56,13 +43,17 @@ fn assert_tolerates(row: &Row, fault: Fault, service: Service, seed: Seed) {
         timeline.push((BEGINS_AT + secs(1), Command::Traffic { rate: RATE }));
     }
     // With more than two clients per node, the lin-kv workload sends hardly any requests to some nodes.
-    let clients_per_node = if row.has_queues() { 20 } else { 2 };
-    let load = row
-        .load()
+    let clients_per_node = if challenge.queue_loads.is_some() {
+        20
+    } else {
+        2
+    };
+    let load = challenge
+        .light_load()
         .concurrency(clients_per_node * nodes.len())
         .time_limit(ENDS_AT + GRACE + WINDOW);
     let run = Simulation::new(seed)
-        .nodes(nodes.len(), row.node_factory())
+        .nodes(nodes.len(), challenge.step("simple").node_factory())
         .latency(Latency::constant(MAX_LATENCY / rng.random_range(1..=2)))
         .commands(schedule(timeline))
         .check_convergence()
@@ -71,7 +62,7 @@ fn assert_tolerates(row: &Row, fault: Fault, service: Service, seed: Seed) {
     run.assert_passed();
 
     let hits_links = FaultKind::OF_LINKS.contains(&fault.kind());
-    let is_immune = hits_links && WITHOUT_PEER_MESSAGES.contains(&&*row.challenge);
+    let is_immune = hits_links && !challenge.has_peer_messages;
     assert_eq!(
         had_effect(fault, &run),
         !is_immune,
@@ -164,7 +155,7 @@ fn had_effect(fault: Fault, run: &Run) -> bool {
 }
 
 /// Asserts that each of the nodes got requests in the window that begins at `from`, and served all of them.
-pub fn assert_serve(case: &str, run: &Run, nodes: &[String], from: Duration) {
+pub(super) fn assert_serve(case: &str, run: &Run, nodes: &[String], from: Duration) {
     for node in nodes {
         let Tally { sent, served } = tally(run, node, from);
         assert!(

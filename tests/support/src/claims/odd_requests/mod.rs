@@ -1,4 +1,4 @@
-//! Tests that no request halts a solution. The tests cover the one-file and the hardened solution of every challenge.
+//! Tests that no request halts a solution. The tests cover the one-file and the hardened solution.
 //!
 //! Each test sends unusual requests to a cluster, which may accept or refuse them. Afterward, every node must still
 //! serve ordinary requests, and a write at any node must still reach all nodes. A message of the nodes' own protocol
@@ -10,8 +10,6 @@ mod odd;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use book::catalog::Challenge;
-use book::catalog::solutions::{Solution, solutions};
 use eddy_harness::simulation::{find_on_all_cores, ms, secs};
 use eddy_harness::workload::Source;
 use serde_json::{Value, json};
@@ -19,16 +17,15 @@ use tokio::runtime::Builder;
 use tokio::time::sleep;
 
 use self::cluster::{Cluster, NODES};
+use super::{Challenge, Solution, WriteAndRead};
 
 /// The time for an election, or for a write to reach all nodes. The slowest is g-counter, whose cache lasts 4 s.
 const SETTLE_TIME: Duration = secs(5);
 
-#[test]
-#[ignore = "simulates every solution"]
-fn odd_value_in_any_field_halts_no_solution() {
-    // A solution cannot move to another thread, so each job creates its own.
-    let failures = find_on_all_cores(0..solutions().len(), |index| {
-        let failures = failures_after_odd_values(&solutions()[index]);
+pub fn odd_value_in_any_field_halts_no_solution(challenge: &Challenge) {
+    let solutions = challenge.solutions();
+    let failures = find_on_all_cores(0..solutions.len(), |index| {
+        let failures = failures_after_odd_values(&solutions[index]);
         (!failures.is_empty()).then(|| failures.join("\n"))
     });
     if let Some(failures) = failures {
@@ -45,7 +42,7 @@ fn failures_after_odd_values(solution: &Solution) -> Vec<String> {
                 let ordinary = spec.request.pointer(&pointer).expect("the value exists");
                 for (number, value) in odd::values(ordinary).iter().enumerate() {
                     // A repeated ID would make the solution ignore the request.
-                    let request = with_new_ids(&solution.challenge, &spec.request, number);
+                    let request = with_new_ids(solution.challenge, &spec.request, number);
                     send_to_all(cluster, &odd::replace(&request, &pointer, value)).await;
                 }
                 send_to_all(cluster, &odd::remove(&spec.request, &pointer)).await;
@@ -57,14 +54,12 @@ fn failures_after_odd_values(solution: &Solution) -> Vec<String> {
     failures
 }
 
-#[test]
-#[ignore = "simulates every solution"]
-fn client_that_imitates_a_node_is_refused_and_halts_no_solution() {
+pub fn client_that_imitates_a_node_is_refused_and_halts_no_solution(challenge: &Challenge) {
     let mut failures = Vec::new();
-    for solution in solutions() {
+    for solution in challenge.solutions() {
         let mut bodies = Vec::new();
         in_virtual_time(async {
-            let cluster = Cluster::start(solution.step.node_factory());
+            let cluster = Cluster::start(solution.step);
             let ordinary_run = async {
                 set_up(&solution, &cluster).await;
                 let outcome = check_service(&solution, &cluster, 3).await;
@@ -107,36 +102,16 @@ fn client_that_imitates_a_node_is_refused_and_halts_no_solution() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Each read returns a whole list, so the reply to appends and reads in turn grows with the square of the request.
-#[test]
-fn transaction_that_reads_one_list_too_often_is_refused() {
-    let mut solutions = solutions();
-    solutions.retain(|solution| solution.challenge.name == "txn-list-append");
-    assert_eq!(solutions.len(), 2);
-    for solution in solutions {
-        let failure = failure_after(&solution, async |cluster| {
-            let pair = [json!(["append", 1, 0]), json!(["r", 1, null])];
-            for (reads, expected) in [(100, "txn_ok"), (101, "at most 100 times")] {
-                let txn: Vec<_> = pair.iter().cycle().take(2 * reads).collect();
-                let request = json!({"type": "txn", "txn": txn}).to_string();
-                let reply = cluster.call(NODES[0], &request).await;
-                assert!(reply.expect("a reply").contains(expected), "{reads} reads");
-            }
-        });
-        assert_eq!(failure, None);
-    }
-}
-
 /// Runs `scenario` on a new cluster. Returns what no longer works afterward, if anything.
-fn failure_after(solution: &Solution, scenario: impl AsyncFnOnce(&Cluster)) -> Option<String> {
+pub fn failure_after(solution: &Solution, scenario: impl AsyncFnOnce(&Cluster)) -> Option<String> {
     let outcome = in_virtual_time(async {
-        let cluster = Cluster::start(solution.step.node_factory());
+        let cluster = Cluster::start(solution.step);
         set_up(solution, &cluster).await;
         scenario(&cluster).await;
         // The scenario may have set a configuration that is valid but useless, such as a very slow worker.
         set_up(solution, &cluster).await;
         check_service(solution, &cluster, 1).await?;
-        if solution.is_hardened {
+        if solution.is_hardened() {
             // A restarted node has to parse everything again, from its disk or from a peer.
             cluster.restart(NODES[0]).await;
             set_up(solution, &cluster).await;
@@ -151,7 +126,7 @@ fn failure_after(solution: &Solution, scenario: impl AsyncFnOnce(&Cluster)) -> O
 }
 
 /// Sends the requests with which the harness configures nodes, and lets the cluster settle.
-async fn set_up(solution: &Solution, cluster: &Cluster) {
+async fn set_up(solution: &Solution<'_>, cluster: &Cluster) {
     for spec in solution.challenge.workload.requests() {
         if spec.from == Source::Bench {
             send_to_all(cluster, &spec.request.to_string()).await;
@@ -163,22 +138,27 @@ async fn set_up(solution: &Solution, cluster: &Cluster) {
 
 /// Checks that every node serves every kind of request, and that its writes reach all nodes. Each check of the
 /// same cluster needs a different `round`.
-async fn check_service(solution: &Solution, cluster: &Cluster, round: usize) -> Result<(), String> {
+async fn check_service(
+    solution: &Solution<'_>,
+    cluster: &Cluster,
+    round: usize,
+) -> Result<(), String> {
     if let Some(node) = cluster.stopped_node() {
         return Err(format!("{node} has stopped"));
     }
     let numbers = (1000 * round..).zip(NODES);
     for (number, node) in numbers.clone() {
-        for spec in &solution.challenge.requests {
-            let request = with_new_ids(&solution.challenge, &spec.request, number);
+        for spec in solution.challenge.client_requests() {
+            let request = with_new_ids(solution.challenge, &spec.request, number);
             serve(cluster, node, &request).await?;
         }
     }
     sleep(SETTLE_TIME).await;
+    let Some(write_and_read) = solution.challenge.write_and_read else {
+        return Ok(());
+    };
     for (number, writer) in numbers {
-        let Some((write, read)) = write_and_read(solution.challenge.name, 1000 * number) else {
-            break;
-        };
+        let WriteAndRead { write, read } = write_and_read(1000 * number);
         let mut earlier_replies = Vec::new();
         for reader in NODES {
             earlier_replies.push(serve(cluster, reader, &read).await?);
@@ -192,33 +172,6 @@ async fn check_service(solution: &Solution, cluster: &Cluster, round: usize) -> 
         }
     }
     Ok(())
-}
-
-/// Returns a write of `number`, and a read whose reply that write changes. Returns `None` for a challenge that
-/// replicates no data.
-fn write_and_read(challenge: &str, number: usize) -> Option<(Value, Value)> {
-    let read = json!({"type": "read"});
-    let txn = |function, value| json!({"type": "txn", "txn": [[function, 3, value]]});
-    Some(match challenge {
-        "broadcast" => (json!({"type": "broadcast", "message": number}), read),
-        "g-set" => (json!({"type": "add", "element": number}), read),
-        "g-counter" | "pn-counter" => (json!({"type": "add", "delta": number}), read),
-        "kafka" => (
-            json!({"type": "send", "key": "7", "msg": number}),
-            json!({"type": "poll", "offsets": {"7": 0}}),
-        ),
-        "lin-kv" => (
-            json!({"type": "write", "key": 0, "value": number}),
-            json!({"type": "read", "key": 0}),
-        ),
-        "txn-rw-register" => (txn("w", Some(number)), txn("r", None)),
-        "txn-list-append" => (txn("append", Some(number)), txn("r", None)),
-        "orders" => (
-            json!({"type": "restock", "restock": number.to_string(), "product": "new", "quantity": 1}),
-            json!({"type": "stock", "product": "new"}),
-        ),
-        _ => return None,
-    })
 }
 
 /// Sends an ordinary request, and returns the reply. Errors 20 and 22 are ordinary results of a key-value store.
@@ -254,7 +207,7 @@ async fn send_to_all(cluster: &Cluster, body: &str) {
 /// Returns `request` with values derived from `number` in the fields that must be new in each request.
 fn with_new_ids(challenge: &Challenge, request: &Value, number: usize) -> Value {
     let mut request = request.clone();
-    for spec in &challenge.requests {
+    for spec in challenge.client_requests() {
         if spec.request["type"] != request["type"] {
             continue;
         }

@@ -1,0 +1,32 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use broadcast::strategy::Strategy;
+use eddy_harness::workload;
+use serde_json::json;
+use test_support::claims::broken_replies::{Cluster, Damage};
+use test_support::claims::{Challenge, Step, WriteAndRead};
+
+fn challenge() -> Challenge {
+    let steps = Step::all(Strategy::node);
+    Challenge {
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "broadcast", "message": number}),
+            read: json!({"type": "read"}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::Broadcast, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+fn elements_of_the_wrong_type_come_before_the_lost_ones() {
+    let damage = Damage::Set("messages".to_owned(), json!(["0"]));
+    let (run, _) = Cluster::of_solution(&challenge())
+        .run(|_, body| (body["type"] == "read_ok").then(|| damage.clone()));
+    let breach = run.results().breach().unwrap();
+    assert!(
+        breach.explains_run && breach.headline.contains(r#""0""#),
+        "{breach:?}"
+    );
+}

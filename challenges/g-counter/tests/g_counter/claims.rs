@@ -1,0 +1,35 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use eddy_harness::simulation::ms;
+use eddy_harness::workload;
+use g_counter::strategy::Strategy;
+use serde_json::json;
+use test_support::claims::{Challenge, Limits, Step, WriteAndRead, large_clusters};
+use test_support::recovery::Bounds;
+
+fn challenge() -> Challenge {
+    let steps = Step::all(Strategy::node);
+    Challenge {
+        // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 4 s must fit into the 10 s
+        // before the final reads. A round trip must also stay below the call timeout of 1 s.
+        simple_limits: Some(|nodes| Limits {
+            max_latency: ms(1500 / (nodes as u64 + 1)).min(ms(400)),
+            anomaly_if_slow: Some("wrong-sum"),
+            max_cut_off: nodes,
+        }),
+        has_peer_messages: false,
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "add", "delta": number}),
+            read: json!({"type": "read"}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::GCounter, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+#[ignore = "simulates large clusters"]
+fn large_clusters_recover_within_their_bounds_on_demand() {
+    large_clusters::assert_bounds(&challenge(), &Bounds::ALWAYS_AVAILABLE);
+}

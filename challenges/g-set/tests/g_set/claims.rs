@@ -1,0 +1,26 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use eddy_harness::workload;
+use g_set::Strategy;
+use serde_json::json;
+use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
+use test_support::recovery::Bounds;
+
+fn challenge() -> Challenge {
+    let steps = Step::all(Strategy::node);
+    Challenge {
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "add", "element": number}),
+            read: json!({"type": "read"}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::GSet, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+#[ignore = "simulates large clusters"]
+fn large_clusters_recover_within_their_bounds_on_demand() {
+    large_clusters::assert_bounds(&challenge(), &Bounds::ALWAYS_AVAILABLE);
+}

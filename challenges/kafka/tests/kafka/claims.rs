@@ -1,0 +1,55 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use std::time::Duration;
+
+use eddy_harness::ending::Ending;
+use eddy_harness::workload;
+use kafka::strategy::Strategy;
+use serde_json::json;
+use test_support::claims::broken_replies::{Cluster, Damage};
+use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
+use test_support::recovery::Bounds;
+
+fn challenge() -> Challenge {
+    let steps = Step::all(Strategy::node);
+    Challenge {
+        simple_limits: Some(|_| Limits {
+            max_latency: Duration::MAX,
+            anomaly_if_slow: None,
+            max_cut_off: 0,
+        }),
+        hardened_limits: Some(|nodes| Limits {
+            max_latency: Duration::MAX,
+            ..Limits::of_quorum(nodes)
+        }),
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "send", "key": "7", "msg": number}),
+            read: json!({"type": "poll", "offsets": {"7": 0}}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::Kafka, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+#[ignore = "simulates large clusters"]
+fn large_clusters_recover_within_their_bounds_on_demand() {
+    large_clusters::assert_bounds(&challenge(), &Bounds::LARGE_WITH_LEADER);
+}
+
+#[test]
+#[ignore = "slow"]
+fn smaller_clusters_survive_a_crash() {
+    for (strategy, nodes) in [("failover", 3), ("hardened", 3), ("hardened", 2)] {
+        crashes::assert_survives(&challenge().solution(strategy), 1, nodes);
+    }
+}
+
+#[test]
+fn request_that_is_always_refused_fails_the_run_however_rare_it_is() {
+    let (run, _) = Cluster::of_solution(&challenge())
+        .run(|_, body| (body["type"] == "list_committed_offsets_ok").then_some(Damage::Refuse));
+    // The history has too few listings for its own audit, so the recovery check must ask.
+    assert_eq!(run.ending(), Ending::Stuck);
+}

@@ -1,0 +1,36 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use eddy_harness::simulation::ms;
+use eddy_harness::workload;
+use leader_election::{Clock, Timing, Variant};
+use raft_test_support::claims::steps_with_disks;
+use test_support::claims::{Challenge, Limits, large_clusters};
+use test_support::recovery::Bounds;
+
+fn challenge() -> Challenge {
+    let steps = steps_with_disks(|strategy: Variant, cx, disk| {
+        strategy.node(cx, || Ok(disk), Timing::default(), Clock::at_rate(1.0))
+    });
+    Challenge {
+        simple_limits: Some(limits),
+        hardened_limits: Some(limits),
+        runs_on_maelstrom: false,
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::LeaderElection, steps)
+    }
+}
+
+fn limits(nodes: usize) -> Limits {
+    Limits {
+        max_latency: ms(75),
+        anomaly_if_slow: Some("no-agreement"),
+        ..Limits::of_quorum(nodes)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+#[ignore = "simulates large clusters"]
+fn large_clusters_recover_within_their_bounds_on_demand() {
+    large_clusters::assert_bounds(&challenge(), &Bounds::LARGE_WITH_LEADER);
+}

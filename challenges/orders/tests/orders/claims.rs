@@ -1,0 +1,45 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use std::rc::Rc;
+
+use eddy_harness::simulation::ms;
+use eddy_harness::workload;
+use orders::archive::MemoryFiles;
+use orders::{Options, Variant};
+use raft::Disks;
+use raft_test_support::claims::{SYNC_TIME, open_disk};
+use serde_json::json;
+use test_support::claims::{Challenge, Limits, Step, WriteAndRead};
+
+fn challenge() -> Challenge {
+    let steps = Step::all_with(|strategy: Variant| {
+        let disks = Disks::new(SYNC_TIME);
+        let files = MemoryFiles::new(SYNC_TIME);
+        Rc::new(move |cx| {
+            let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
+            strategy.node(cx, open_storage, &Options::default())
+        })
+    });
+    Challenge {
+        simple_limits: Some(|nodes| Limits {
+            max_latency: ms(100),
+            anomaly_if_slow: Some("no-final-answer"),
+            max_cut_off: nodes,
+        }),
+        // A larger minority can hold two of a shard's three replicas. That also rules out a test of large clusters.
+        hardened_limits: Some(|nodes| Limits {
+            max_latency: ms(100),
+            anomaly_if_slow: Some("no-final-answer"),
+            max_cut_off: Limits::of_quorum(nodes).max_cut_off.min(1),
+        }),
+        has_peer_messages: false,
+        runs_on_maelstrom: false,
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "restock", "restock": number.to_string(), "product": "new", "quantity": 1}),
+            read: json!({"type": "stock", "product": "new"}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::Orders, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());

@@ -1,0 +1,56 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use eddy_harness::simulation::ms;
+use eddy_harness::workload;
+use raft_test_support::claims::steps_with_disks;
+use serde_json::json;
+use test_support::claims::odd_requests::failure_after;
+use test_support::claims::{Challenge, Limits, WriteAndRead, large_clusters};
+use test_support::recovery::Bounds;
+use txn_list_append::{REQUEST_TIMEOUT, Variant};
+
+fn challenge() -> Challenge {
+    let steps = steps_with_disks(|strategy: Variant, cx, disk| {
+        let options = raft::Options::with_request_timeout(REQUEST_TIMEOUT);
+        strategy.node(cx, || Ok(disk), options)
+    });
+    Challenge {
+        simple_limits: Some(|nodes| Limits {
+            max_latency: ms(500 / nodes as u64),
+            anomaly_if_slow: None,
+            max_cut_off: nodes,
+        }),
+        hardened_limits: Some(Limits::of_quorum),
+        has_peer_messages: false,
+        write_and_read: Some(|number| WriteAndRead {
+            write: json!({"type": "txn", "txn": [["append", 3, number]]}),
+            read: json!({"type": "txn", "txn": [["r", 3, null]]}),
+        }),
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::TxnListAppend, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+#[ignore = "simulates large clusters"]
+fn large_clusters_recover_within_their_bounds_on_demand() {
+    large_clusters::assert_bounds(&challenge(), &Bounds::LARGE_WITH_LEADER);
+}
+
+/// Each read returns a whole list, so the reply to appends and reads in turn grows with the square of the request.
+#[test]
+fn transaction_that_reads_one_list_too_often_is_refused() {
+    for solution in challenge().solutions() {
+        let failure = failure_after(&solution, async |cluster| {
+            let pair = [json!(["append", 1, 0]), json!(["r", 1, null])];
+            for (reads, expected) in [(100, "txn_ok"), (101, "at most 100 times")] {
+                let txn: Vec<_> = pair.iter().cycle().take(2 * reads).collect();
+                let request = json!({"type": "txn", "txn": txn}).to_string();
+                let reply = cluster.call("n0", &request).await;
+                assert!(reply.expect("a reply").contains(expected), "{reads} reads");
+            }
+        });
+        assert_eq!(failure, None);
+    }
+}

@@ -1,0 +1,39 @@
+//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+
+use std::rc::Rc;
+
+use eddy_harness::warning::WarningKind;
+use eddy_harness::workload;
+use serde_json::Value;
+use test_support::claims::broken_replies::{Cluster, Damage};
+use test_support::claims::{Challenge, Step};
+use unique_ids::strategy::Strategy;
+
+fn challenge() -> Challenge {
+    let steps = Step::all_with(|strategy: Strategy| Rc::new(move |cx| strategy.node(cx)));
+    Challenge {
+        has_peer_messages: false,
+        ..Challenge::new(env!("CARGO_PKG_NAME"), workload::UniqueIds, steps)
+    }
+}
+
+test_support::claim_tests!(challenge());
+
+#[test]
+fn one_broken_reply_neither_fails_a_run_nor_hides_another_bug() {
+    let unique_ids = challenge();
+    let break_one = |number, _: &Value| (number == 5).then(|| Damage::Remove("id".to_owned()));
+    let solution = Cluster::of_solution(&unique_ids);
+    let (run, _) = solution.run(break_one);
+    run.assert_passed();
+    assert_eq!(
+        run.results().breach().unwrap().kind,
+        WarningKind::MalformedReply
+    );
+
+    // The first step only counts, so two nodes generate the same IDs.
+    let counters = Cluster::new(&unique_ids, "count", 2);
+    let results = counters.run(break_one).0.explained_results();
+    assert!(results.explanation().unwrap().starts_with("Protocol error"));
+    assert_eq!(results.diagnosis().unwrap().anomaly, "duplicate-id");
+}

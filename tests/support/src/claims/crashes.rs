@@ -1,0 +1,111 @@
+//! Checks each number in the table of crashes in `challenges/README.md` with the search of `eddy test --crashes`.
+
+use eddy_harness::ending::Conclusion;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Configuration, Run, Swarm};
+
+use super::challenge::with_options;
+use super::table::{CRASH_HEADINGS, only_row};
+use super::{Challenge, Solution};
+
+/// The cluster size for which the table gives its numbers.
+const NODES: usize = 5;
+
+/// The seeds of each claim, unless `EDDY_SEEDS` is set.
+const SEEDS: u64 = 6;
+
+/// The number of seeds within which one more crash must break a solution.
+const SEARCH_SEEDS: u64 = 200;
+
+/// One cell of the table.
+struct Claim<'a> {
+    solution: Solution<'a>,
+    /// How many of five nodes may crash, or `None` if the workload has no writes.
+    crashes: Option<usize>,
+}
+
+fn claims(challenge: &Challenge) -> Vec<Claim<'_>> {
+    let cells = only_row(challenge, CRASH_HEADINGS);
+    let mut claims = Vec::new();
+    for (strategy, cell) in ["simple", "failover", "hardened"]
+        .into_iter()
+        .zip(&cells[1..])
+    {
+        let exists = challenge.steps.iter().any(|step| step.name == strategy);
+        assert_eq!(exists, !cell.is_empty(), "{strategy} in {cells:?}");
+        if exists {
+            claims.push(Claim {
+                solution: challenge.solution(strategy),
+                crashes: parse_number(cell),
+            });
+        }
+    }
+    claims
+}
+
+fn parse_number(cell: &str) -> Option<usize> {
+    (cell != "–").then(|| cell.parse().expect("a cell is a number or a dash"))
+}
+
+fn search(challenge: &Challenge, crashes: usize, nodes: usize) -> Swarm {
+    Swarm::of_any(challenge.workload.clone())
+        .clients_per_node(2..=2)
+        .rate(10.0..=10.0)
+        .nodes(nodes..=nodes)
+        .crashes(crashes)
+}
+
+fn simulate(solution: &Solution, config: &Configuration) -> Run {
+    config
+        .simulation()
+        .nodes(config.nodes, solution.step.node_factory())
+        .run(with_options(config.load(), solution.challenge.options))
+}
+
+/// Asserts that a solution loses no write if `crashes` of its `nodes` crash.
+pub fn assert_survives(solution: &Solution, crashes: usize, nodes: usize) {
+    let survived = search(solution.challenge, crashes, nodes)
+        .assert_survives(SEEDS, |config| simulate(solution, config));
+    eprintln!(
+        "{}, {crashes} of {nodes} nodes: {survived} aimed crashes",
+        solution.name()
+    );
+}
+
+pub fn table_of_crashes_has_numbers_if_the_workload_has_writes(challenge: &Challenge) {
+    for Claim { solution, crashes } in claims(challenge) {
+        assert_eq!(
+            crashes.is_some(),
+            challenge.has_writes(),
+            "{}",
+            solution.name()
+        );
+    }
+}
+
+pub fn every_solution_survives_its_number_of_crashes(challenge: &Challenge) {
+    for Claim { solution, crashes } in claims(challenge) {
+        if let Some(crashes @ 1..) = crashes {
+            assert_survives(&solution, crashes, NODES);
+        }
+    }
+}
+
+pub fn one_more_crash_breaks_every_solution(challenge: &Challenge) {
+    for Claim { solution, crashes } in claims(challenge) {
+        let Some(crashes @ ..NODES) = crashes else {
+            continue;
+        };
+        let search = search(challenge, crashes + 1, NODES);
+        let failing_seed = (0..SEARCH_SEEDS).find(|seed| {
+            let run = simulate(&solution, &search.sample(Seed(*seed)));
+            run.ending_in_swarm().conclusion() == Conclusion::Failed
+        });
+        eprintln!("{} fails at seed {failing_seed:?}", solution.name());
+        assert!(
+            failing_seed.is_some(),
+            "{} survives more than {crashes} crashes",
+            solution.name()
+        );
+    }
+}
