@@ -56,6 +56,7 @@ fn latest_file(dir: &TempDir, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn scaled_run_has_the_metrics_of_the_edited_program() {
     let Some(dir) = fixture() else { return };
     let metrics = |options: &str| {
@@ -77,6 +78,7 @@ fn scaled_run_has_the_metrics_of_the_edited_program() {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn scaled_run_replays_and_a_factor_of_one_changes_nothing() {
     let Some(dir) = fixture() else { return };
     let messages = |command: &str| {
@@ -92,6 +94,7 @@ fn scaled_run_replays_and_a_factor_of_one_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn scaled_run_never_solves_a_challenge() {
     let Some(dir) = fixture() else { return };
     let output = run_eddy(
@@ -112,6 +115,7 @@ fn scaled_run_never_solves_a_challenge() {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn parameter_reaches_the_environment_and_the_arguments() {
     let Some(dir) = fixture() else { return };
     let command = "tune g-set --json --bin batching --parameter";
@@ -127,6 +131,7 @@ fn parameter_reaches_the_environment_and_the_arguments() {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn bad_arguments_say_what_was_expected() {
     let Some(dir) = fixture() else { return };
     for (arguments, error) in [
@@ -152,6 +157,7 @@ fn bad_arguments_say_what_was_expected() {
 }
 
 #[test]
+#[ignore = "needs Python and ptrace"]
 fn ranked_programs_can_have_their_own_arguments() {
     let Some(dir) = fixture() else { return };
     let output = eddy_command(&dir, "rank g-set --seeds 1 --json")

@@ -18,9 +18,9 @@ def compact(in_place):
 
 def save(key):
     global record_count
-    record = json.dumps([key, values[key]]).encode()
+    record = json.dumps([key, values[key]]).encode() + b"\n"
     with open(path, "ab", buffering=0) as file:
-        file.writelines([record, b"\n"] if mistake == "torn" else [record + b"\n"])
+        file.writelines([record[:2], record[2:]] if mistake == "torn" else [record])
     record_count += 1
     if record_count % 20 == 0:
         compact(mistake == "compaction")
