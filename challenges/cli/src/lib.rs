@@ -21,7 +21,7 @@ pub fn parse<A: Parser>() -> A {
 /// Parses like [`parse`], for a binary whose other strategies use some options too. `strategy_uses` returns whether the
 /// chosen strategy uses an option, given the option's name without dashes in front, such as `data-dir`.
 pub fn parse_with<A: Parser>(strategy_uses: impl Fn(&A, &str) -> bool) -> A {
-    let mut command = A::command();
+    let mut command = with_usage_note(A::command());
     let matches = command.get_matches_mut();
     let arguments = A::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     for warning in warnings(&command, &matches, |option| {
@@ -30,6 +30,17 @@ pub fn parse_with<A: Parser>(strategy_uses: impl Fn(&A, &str) -> bool) -> A {
         eprintln!("warning: {warning}");
     }
     arguments
+}
+
+/// Ends the help with how a node is run, because a node that is started by hand seems to hang.
+fn with_usage_note(command: Command) -> Command {
+    let name = command.get_name();
+    let note = format!(
+        "This program is one node of a cluster. It reads JSON messages from stdin and\n\
+         writes them to stdout, one per line. To test it, pass it to Maelstrom or Eddy\n\
+         with --bin, or run `make test-{name}` in the repository."
+    );
+    command.after_help(note)
 }
 
 fn warnings(
@@ -102,6 +113,12 @@ mod tests {
                 ["--round has no effect with --strategy simple"]
             );
         }
+    }
+
+    #[test]
+    fn help_says_how_to_test_the_node() {
+        let help = with_usage_note(Command::new("kafka")).render_long_help();
+        assert!(help.to_string().contains("`make test-kafka`"), "{help}");
     }
 
     #[test]
