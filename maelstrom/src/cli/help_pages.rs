@@ -57,11 +57,20 @@ pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Resu
         return Ok(0);
     };
     let workload = workloads.find(name).map_err(usage_error)?;
-    print_fitted(&to_text(workload.protocol()));
+    print_fitted(&page_text(workload.protocol()));
     if let Some(next) = next_steps(workload.name()) {
-        print_fitted(&format!("\n{}", to_text(&next)));
+        print_fitted(&format!("\n{}", page_text(&next)));
     }
     Ok(0)
+}
+
+/// Converts a page to text whose commands can be pasted, also if Eddy was started by a path or by `eddy-container`.
+fn page_text(markdown: &str) -> String {
+    let program = own_program_name();
+    let markdown = markdown
+        .replace("\neddy ", &format!("\n{program} "))
+        .replace("`eddy ", &format!("`{program} "));
+    to_text(&markdown)
 }
 
 /// Returns a paragraph that tells the user where to find this workload's solution and the next challenge. Returns
@@ -122,6 +131,13 @@ fn service_documentation(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn commands_of_a_page_name_the_running_program() {
+        let text = page_text("Run `eddy test 1`, or:\n\n```sh\neddy test -w echo\n```\n");
+        let command = format!("{} test", own_program_name());
+        assert_eq!(text.matches(&command).count(), 2, "{text}");
+    }
 
     #[test]
     fn every_service_is_documented() {

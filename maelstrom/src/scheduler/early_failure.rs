@@ -85,7 +85,7 @@ fn describe_bug(result: &RunResult) -> Option<String> {
             Some(WarningKind::DivergedReplicas | WarningKind::UnreplicatedOffset) => {
                 "The replicas did not converge."
             }
-            _ => "The cluster stopped making progress.",
+            _ => "It failed the recovery check.",
         }
         .to_owned(),
         Ending::ProvenBug => {
