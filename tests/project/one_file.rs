@@ -80,6 +80,20 @@ fn solution_reply(challenge: &str, requests: &[Value]) -> Value {
     last_reply(&compile(challenge, &text), requests)
 }
 
+#[test]
+fn node_in_the_readme_echoes() {
+    let source: Vec<&str> = include_str!("../../README.md")
+        .lines()
+        .skip_while(|line| *line != "```rust")
+        .skip(1)
+        .take_while(|line| *line != "```")
+        .collect();
+    let node = compile("readme", &source.join("\n"));
+    let reply = last_reply(&node, &[json!({"type": "echo", "echo": "hello"})]);
+    assert_eq!(reply["type"], "echo_ok");
+    assert_eq!(reply["echo"], "hello");
+}
+
 /// `lesson_commands` runs the one-file solutions that fix a failure. These only lower the cost.
 #[test]
 #[ignore = "compiles six solutions a second time"]
