@@ -12,7 +12,7 @@ use std::path::Path;
 use expect_test::expect_file;
 
 use crate::suites::MAELSTROM_WORKLOADS;
-use sources::{MAELSTROM, SIMULATED, SuiteResult};
+use sources::{MAELSTROM, SuiteResult};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -42,7 +42,7 @@ fn regenerated(document: &str) -> String {
         let (_, after) = rest.split_once(END).unwrap();
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
-            "reference" => tables::reference(),
+            "challenges" => tables::challenges(),
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),
             "following-along" => maelstrom_commands::following_along(challenge()),
@@ -85,13 +85,6 @@ fn lessons_have_the_maelstrom_commands_of_their_suites() {
     for challenge in MAELSTROM_WORKLOADS.iter().filter(|name| **name != "echo") {
         let page = format!("challenges/{challenge}/README.md");
         expect_file![root().join(&page)].assert_eq(&regenerated(&page));
-    }
-}
-
-#[test]
-fn simulated_results_of_a_challenge_are_only_in_the_reference() {
-    for (suite, _) in SuiteResult::all_in(SIMULATED) {
-        assert_eq!(suite.challenge, None, "run scripts/measure-suites");
     }
 }
 

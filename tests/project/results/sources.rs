@@ -32,11 +32,9 @@ pub struct SuiteResult {
     pub met: bool,
     skipped: Option<String>,
     caveat: Option<String>,
-    /// The day on which `scripts/measure-maelstrom` stored the result.
-    #[serde(default)]
+    /// The day on which the result was stored.
     pub date: String,
-    /// The version of the programs that it measured.
-    #[serde(default)]
+    /// The version of the programs that were measured.
     pub release: String,
     runs: Vec<Run>,
 }
@@ -78,69 +76,18 @@ impl SuiteResult {
             .is_some_and(|caveat| caveat.contains("overloaded"))
     }
 
-    pub fn metric(&self, name: &str) -> f64 {
-        let [run] = &self.runs[..] else {
-            panic!("{}: the tables show exactly one run", self.suite);
-        };
-        assert!(run.is_valid, "{} is not valid", self.suite);
-        run.figures[name]
-    }
-}
-
-/// The simulated runs of one of our programs in one of Fly.io's challenges.
-#[derive(Deserialize)]
-pub struct Reference {
-    challenges: Vec<String>,
-    args: Vec<String>,
-    runs: Vec<ReferenceRun>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct ReferenceRun {
-    correct: bool,
-    msgs_per_op: Option<f64>,
-    median_ms: Option<f64>,
-    max_ms: Option<f64>,
-}
-
-impl Reference {
-    pub fn one_file(suite: &Suite) -> Option<Reference> {
-        Reference::find(suite, &ONE_FILE)
-    }
-
-    pub fn hardened(suite: &Suite) -> Option<Reference> {
-        let args = suite.args.as_deref().unwrap_or_default();
-        Reference::find(suite, &args.split_whitespace().collect::<Vec<_>>())
-    }
-
-    fn find(suite: &Suite, args: &[&str]) -> Option<Reference> {
-        let number = suite.challenge.as_ref()?;
-        let reference = read::<Vec<Reference>>("maelstrom/reference.json")
-            .into_iter()
-            .find(|reference| reference.args == args && reference.challenges.contains(number))?;
-        assert!(reference.runs.iter().all(|run| run.correct), "{number}");
-        Some(reference)
-    }
-
-    pub fn seeds(&self) -> usize {
+    pub fn run_count(&self) -> usize {
         self.runs.len()
     }
 
-    pub fn msgs_per_op(&self) -> f64 {
-        self.worst(|run| run.msgs_per_op)
-    }
-
-    pub fn median_ms(&self) -> f64 {
-        self.worst(|run| run.median_ms)
-    }
-
-    pub fn max_ms(&self) -> f64 {
-        self.worst(|run| run.max_ms)
-    }
-
-    fn worst(&self, metric: impl Fn(&ReferenceRun) -> Option<f64>) -> f64 {
-        let values = self.runs.iter().map(|run| metric(run).unwrap());
-        values.reduce(f64::max).unwrap()
+    /// Returns the worst value of a metric in any run.
+    pub fn metric(&self, name: &str) -> f64 {
+        let is_valid = self.runs.iter().all(|run| run.is_valid);
+        assert!(is_valid, "{} is not valid", self.suite);
+        self.runs
+            .iter()
+            .map(|run| run.figures[name])
+            .reduce(f64::max)
+            .unwrap()
     }
 }

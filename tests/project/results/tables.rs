@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use super::root;
-use super::sources::{MAELSTROM, Reference, SIMULATED, SuiteResult};
+use super::sources::{MAELSTROM, SIMULATED, SuiteResult};
 use crate::suites::{Suite, suites};
 
 /// The targets that the tables show: the key in `suites.toml`, and its label.
@@ -44,17 +44,18 @@ fn one_file_path(challenge: &str) -> String {
 }
 
 /// A solution and the results of one test. Suites with the same options are the same test, such as 5b and 5c.
-struct Row<T> {
+struct Row {
     suites: Vec<Suite>,
     is_one_file: bool,
-    result: T,
+    result: SuiteResult,
 }
 
-impl<T> Row<T> {
+impl Row {
     /// Returns one row for each solution and test, with the result of the test's first suite.
-    fn merge(results: impl IntoIterator<Item = (Suite, bool, T)>) -> Vec<Row<T>> {
-        let mut rows: Vec<Row<T>> = Vec::new();
-        for (suite, is_one_file, result) in results {
+    fn all_in(names: &[&str]) -> Vec<Row> {
+        let mut rows: Vec<Row> = Vec::new();
+        for (suite, result) in SuiteResult::all_in(names) {
+            let is_one_file = result.is_one_file();
             // A suite's `args` go only to the hardened solution.
             let same_test = rows.iter_mut().find(|row| {
                 row.is_one_file == is_one_file
@@ -107,13 +108,6 @@ impl<T> Row<T> {
     fn has_partitions(&self) -> bool {
         self.suite().options.contains("--nemesis partition")
     }
-}
-
-impl Row<SuiteResult> {
-    fn all_in(names: &[&str]) -> Vec<Self> {
-        let results = SuiteResult::all_in(names).into_iter();
-        Row::merge(results.map(|(suite, result)| (suite, result.is_one_file(), result)))
-    }
 
     fn msgs_per_op(&self) -> String {
         format!("{:.2}", self.result.metric("msgs/op"))
@@ -133,14 +127,14 @@ impl Row<SuiteResult> {
                 .is_none_or(|&limit| self.result.metric("msgs/op") <= limit);
         match targets(enforced) {
             text if text.is_empty() => text,
-            text if is_met => format!("met: {text}"),
+            text if is_met => format!("passed: {text}"),
             text => format!("**missed**: {text}"),
         }
     }
 }
 
-/// Returns the table of `maelstrom/reference.json`.
-pub fn reference() -> String {
+/// Returns the table of the simulated runs of Fly.io's challenges, followed by their release.
+pub fn challenges() -> String {
     let header = [
         "suite",
         "solution",
@@ -150,27 +144,22 @@ pub fn reference() -> String {
         "max ms",
         "Fly.io's limit",
     ];
-    let mut results = Vec::new();
-    for suite in suites() {
-        if let Some(reference) = Reference::one_file(&suite) {
-            results.push((suite.clone(), true, reference));
-        }
-        if let Some(reference) = Reference::hardened(&suite) {
-            results.push((suite, false, reference));
-        }
-    }
-    let cells = |row: &Row<Reference>| {
+    let cells = |row: &Row| {
+        let [median, _, max] = row.latencies();
         [
             row.names(),
             row.solution(),
-            row.result.seeds().to_string(),
-            format!("{:.2}", row.result.msgs_per_op()),
-            format!("{:.0}", row.result.median_ms()),
-            format!("{:.0}", row.result.max_ms()),
-            targets(&row.limits()),
+            row.result.run_count().to_string(),
+            row.msgs_per_op(),
+            median,
+            max,
+            row.outcome(&row.limits()),
         ]
     };
-    table(header, Row::merge(results).iter().map(cells).collect())
+    let mut rows = Row::all_in(SIMULATED);
+    rows.retain(|row| row.suite().challenge.is_some());
+    let table = table(header, rows.iter().map(cells).collect());
+    format!("{table}\n{}", origins(&rows))
 }
 
 /// Returns the header of a table of single runs.
@@ -188,7 +177,7 @@ fn run_header(target: &str) -> [&str; 7] {
 
 /// Returns the table of the simulated runs of the workloads that are not Fly.io's challenges.
 pub fn simulated() -> String {
-    let cells = |row: &Row<SuiteResult>| {
+    let cells = |row: &Row| {
         let [median, p99, max] = row.latencies();
         let goal = if row.is_one_file {
             String::new()
@@ -206,7 +195,8 @@ pub fn simulated() -> String {
             goal,
         ]
     };
-    let rows = Row::all_in(SIMULATED);
+    let mut rows = Row::all_in(SIMULATED);
+    rows.retain(|row| row.suite().challenge.is_none());
     table(run_header("our goal"), rows.iter().map(cells).collect())
 }
 
@@ -219,7 +209,7 @@ pub fn maelstrom() -> String {
     let (unlisted, listed): (Vec<_>, Vec<_>) = all_rows
         .iter()
         .partition(|row| row.is_one_file && row.has_partitions());
-    let cells = |row: &Row<SuiteResult>| {
+    let cells = |row: &Row| {
         let [median, p99, max] = if row.has_partitions() {
             ["–"; 3].map(str::to_owned)
         } else {
@@ -250,7 +240,7 @@ pub fn maelstrom() -> String {
 }
 
 /// Says which releases were measured, and when.
-fn origins(rows: &[Row<SuiteResult>]) -> String {
+fn origins(rows: &[Row]) -> String {
     let origins: BTreeSet<String> = rows
         .iter()
         .map(|row| format!("release {} on {}", row.result.release, row.result.date))
