@@ -131,11 +131,11 @@ fn reference_programs() -> Vec<Program> {
         )
     };
     // Without faults, these steps cost the same as `simple` or `failover`, and would only crowd the chart.
-    let mut broadcast_steps = lesson_steps(&["3d", "3e"], broadcast::Variant::node);
+    let mut broadcast_steps = lesson_steps(&["3d", "3e"], broadcast::strategy::Strategy::node);
     broadcast_steps
         .retain(|step| !["incarnations", "heartbeats", "successor"].contains(&&*step.name));
     // Omit the `read-write` step. It is incorrect, and it is too slow to simulate at the challenges' request rate.
-    let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
+    let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::strategy::Strategy::node);
     kafka_steps.retain(|step| step.name != "read-write");
     // Without faults, these steps replicate in the same way as `failover`.
     kafka_steps
@@ -144,15 +144,15 @@ fn reference_programs() -> Vec<Program> {
     let mut durable_steps = lin_kv_steps(&["lin-kv-kill"]);
     durable_steps.retain(|step| step.args.is_empty());
     let lists = [
-        solutions_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
-        solutions_only(lesson_steps(&["3b"], broadcast::Variant::node)),
-        solutions_only(lesson_steps(&["3c"], broadcast::Variant::node)),
+        solutions_only(lesson_steps(&["2"], unique_ids::strategy::Strategy::node)),
+        solutions_only(lesson_steps(&["3b"], broadcast::strategy::Strategy::node)),
+        solutions_only(lesson_steps(&["3c"], broadcast::strategy::Strategy::node)),
         broadcast_steps,
         vec![
             profile("frugal", Windows::frugal()),
             profile("swift", Windows::swift()),
         ],
-        lesson_steps(&["4"], g_counter::Variant::node),
+        lesson_steps(&["4"], g_counter::strategy::Strategy::node),
         kafka_steps,
         solutions_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
         lesson_steps(&["6c"], txn_rw_register::Variant::node),
@@ -245,7 +245,7 @@ fn assert_lesson_chart(points: &[ScaledReference]) {
 #[test]
 #[ignore = "simulates every factor; `make frontier` runs it"]
 fn all_factors_match_the_curves_on_demand() {
-    let steps = lesson_steps(&["3d", "3e"], broadcast::Variant::node);
+    let steps = lesson_steps(&["3d", "3e"], broadcast::strategy::Strategy::node);
     let mut points = Vec::new();
     for (name, percents) in CURVES {
         let step = steps.iter().find(|step| step.name == name).unwrap();

@@ -1,5 +1,5 @@
 //! Tests how clients validate replies. For example, a reply may have `null` in place of a list.
-//! `book/tests/book/broken_replies` removes, adds and mistypes every field.
+//! `tests/support/src/claims/broken_replies` removes, adds and mistypes every field.
 
 use super::*;
 
