@@ -5,7 +5,7 @@ use std::fs;
 
 use super::root;
 use super::sources::{MAELSTROM, SIMULATED, SuiteResult};
-use crate::suites::{Suite, suites};
+use crate::suites::Suite;
 
 /// The targets that the tables show: the key in `suites.toml`, and its label.
 const TARGETS: [(&str, &str); 4] = [
