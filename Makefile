@@ -181,7 +181,7 @@ mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs ar
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part
 	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir $(call built)/peer
 	$(CARGO) build --release --locked $(ONE_FILE_RUNTIME) --bin echo --target-dir $(call built)/runtime
-	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
+	$(if $(filter check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
 		--target-dir $(call built)/judges)
 	$(CARGO) run --release --locked --bin bench -- $(ARGS)
 
