@@ -36,7 +36,7 @@ const fn entry(name: &'static str, part: Part) -> LessonEntry {
     LessonEntry { name, part }
 }
 
-/// The lessons in reading order. The table in the top-level README has the same order.
+/// The lessons in reading order. The top-level README links to them in the same order.
 pub const LESSONS: [LessonEntry; 14] = [
     entry("echo", Part::Official(&["1"])),
     entry("unique-ids", Part::Official(&["2"])),

@@ -170,7 +170,7 @@ test('the index follows the order of the README and shows progress', () =>
     await page.locator('#start', { hasText: 'Continue: Unique IDs' }).waitFor();
     assert.equal(await page.locator('[data-lesson=unique-ids] output').textContent(), '1 of 5 steps run');
     const readme = readFileSync(new URL('../README.md', CHALLENGES), 'utf8');
-    const order = [...readme.matchAll(/^\|[^|]+\| \[[^\]]+\]\(challenges\/([^/]+)\/README/gm)].map((row) => row[1]);
+    const order = [...readme.matchAll(/\]\(challenges\/([^/)]+)\/README\.md\)/g)].map((link) => link[1]);
     const cards = await page.locator('[data-lesson]').evaluateAll((all) => all.map((card) => card.dataset.lesson));
     assert.deepEqual(cards, order);
     assert.deepEqual(cards.toSorted(), lessons().toSorted());
