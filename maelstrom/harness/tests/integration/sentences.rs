@@ -1,6 +1,7 @@
 //! Tests the stories of lost values and of requests without a reply, and audits their sentences.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use eddy_harness::explanation::Explanation;
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
@@ -218,6 +219,46 @@ fn refused_commit_is_blamed_on_the_refusal() {
         explain(Flaw::IgnoresRefusal, Load::of(Kafka)).cause_name,
         Some("ignored-refusal")
     );
+}
+
+/// A counter whose `add` fails to take a lock, and still counts. A shared cell stands for its background writes.
+struct BufferingCounter {
+    sum: Rc<Cell<i64>>,
+    /// The nodes whose reads are one too low.
+    wrong_nodes: &'static [&'static str],
+}
+
+impl Node for BufferingCounter {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
+        let Some(delta) = request["delta"].as_i64() else {
+            let error = i64::from(self.wrong_nodes.iter().any(|node| cx.id() == *node));
+            return Ok(json!({ "type": "read_ok", "value": self.sum.get() - error }));
+        };
+        let lock = json!({ "type": "cas", "key": "lock", "from": 0, "to": 1 });
+        assert!(call(cx, lock).await.is_err());
+        self.sum.set(self.sum.get() + delta);
+        Ok(json!({ "type": "add_ok" }))
+    }
+}
+
+#[test]
+fn refusal_is_not_blamed_if_another_node_has_the_whole_sum() {
+    let cause = |wrong_nodes: &'static [&'static str]| {
+        let sum = Rc::new(Cell::new(0));
+        let run = Simulation::new(1)
+            .nodes(2, move |_: &Context| BufferingCounter {
+                sum: sum.clone(),
+                wrong_nodes,
+            })
+            .record_all_messages()
+            .run_once(Load::of(GCounter).rate(20.0).time_limit(secs(2)));
+        run.explained_results().diagnosis().unwrap().cause_name
+    };
+    assert_eq!(cause(&["n0", "n1"]), Some("ignored-refusal"));
+    assert_eq!(cause(&["n1"]), None);
 }
 
 #[test]

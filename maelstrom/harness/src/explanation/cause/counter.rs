@@ -63,7 +63,7 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Attr
     };
     let mut attributions = vec![
         wrong_read.detect_lost_updates(),
-        wrong_read.detect_ignored_refusals(),
+        wrong_read.detect_ignored_refusals(analysis),
         wrong_read.detect_stale_reads(&analysis.final_reads),
         wrong_read.detect_lowered_count(),
     ];
@@ -183,7 +183,12 @@ impl<'a> WrongRead<'a> {
     }
 
     /// Detects additions that were acknowledged although a service had refused them.
-    fn detect_ignored_refusals(&self) -> Option<Attribution<'a>> {
+    fn detect_ignored_refusals(&self, analysis: &CounterAnalysis) -> Option<Attribution<'a>> {
+        // If one read has the whole sum, no addition was lost. The refusal may belong to a background task.
+        let is_whole_sum = |read| amount(read) == analysis.certain;
+        if analysis.final_reads.iter().any(is_whole_sum) {
+            return None;
+        }
         let mut refused: Vec<(i128, Attribution<'a>)> = self
             .adds
             .iter()
