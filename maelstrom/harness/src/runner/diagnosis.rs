@@ -86,6 +86,7 @@ impl Symptoms {
 pub(super) struct Suspect<'a> {
     pub index: usize,
     pub name: &'a str,
+    pub has_restarted: bool,
     pub symptoms: &'a Symptoms,
     pub host: &'a dyn Host,
 }
@@ -101,9 +102,20 @@ impl Suspect<'_> {
         match outcome {
             CallOutcome::Reply(_) => Ok(()),
             CallOutcome::Error(code, text) => {
-                bail!("Node {name} refused {request_type} with error {code}: {text}")
+                let occasion = self.occasion();
+                bail!("Node {name} refused {request_type}{occasion} with error {code}: {text}")
             }
             CallOutcome::Timeout => Err(self.timeout_error(request_type, reply_type)),
+        }
+    }
+
+    /// Returns the words that tell a restart from the first start. A node that finds its own data in a service may fail
+    /// only the second time.
+    fn occasion(&self) -> &'static str {
+        if self.has_restarted {
+            " after a restart"
+        } else {
+            ""
         }
     }
 
@@ -114,8 +126,9 @@ impl Suspect<'_> {
             return anyhow!(Breach::new(WarningKind::UnusableReplies, &text));
         }
         let name = self.name;
+        let occasion = self.occasion();
         let report = format!(
-            "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
+            "Node {name} did not answer {request_type} in time{occasion}: expected a line on its stdout with \
              \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
             self.describe_symptoms()
         );

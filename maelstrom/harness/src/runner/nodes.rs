@@ -210,6 +210,7 @@ impl Runner<'_> {
         Suspect {
             index: node,
             name: &self.settings.nodes[node],
+            has_restarted: self.nodes.has_restarted(node),
             symptoms: &self.nodes.states[node].symptoms,
             host: &*self.host,
         }
