@@ -117,6 +117,12 @@ impl Link {
         );
     }
 
+    /// Schedules this node's leadership record for a shard to be sent no later than `deadline`.
+    pub fn schedule_record(&mut self, shard_index: usize, deadline: Instant) {
+        self.leaderships_to_send.insert(shard_index);
+        self.schedule_send_by(deadline);
+    }
+
     /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_deadline`.
     pub fn schedule_request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
         self.schedule_send_by(send_at);

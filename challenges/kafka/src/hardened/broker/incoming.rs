@@ -30,6 +30,11 @@ impl Broker {
         self.links[node].on_message(batch.number, batch.received, now);
         self.links[node].quorum_delay = Duration::from_millis(batch.quorum_delay_ms.unwrap_or(0));
         for (shard, leadership) in batch.leaderships {
+            let own_record = self.shards[shard].leadership.as_ref();
+            if own_record.is_some_and(|record| record.epoch > leadership.epoch) {
+                // The sender may even be the new leader, if it never got lin-kv's reply to its takeover.
+                self.links[node].schedule_record(shard, now);
+            }
             self.adopt(shard, leadership, now);
         }
         for (shard, append) in batch.appended {
@@ -87,8 +92,7 @@ impl Broker {
         };
         if append.epoch < leadership.epoch {
             // Send the current record, from which the sender learns that it is deposed.
-            self.links[node].leaderships_to_send.insert(shard_index);
-            self.links[node].schedule_send_by(now);
+            self.links[node].schedule_record(shard_index, now);
             return;
         }
         if append.epoch != leadership.epoch || leadership.leader != sender {
@@ -119,8 +123,7 @@ impl Broker {
                 self.raise_high_water_mark(shard_index, now);
             }
             (Role::Follower(_), Some(leadership)) if ack.epoch < leadership.epoch => {
-                self.links[node].leaderships_to_send.insert(shard_index);
-                self.links[node].schedule_send_by(now);
+                self.links[node].schedule_record(shard_index, now);
             }
             _ => {}
         }
@@ -139,8 +142,7 @@ impl Broker {
         let origin = self.member(node);
         let shard = &mut self.shards[shard_index];
         if !shard.is_leader() {
-            self.links[node].leaderships_to_send.insert(shard_index);
-            self.links[node].schedule_send_by(now + reply_budget);
+            self.links[node].schedule_record(shard_index, now + reply_budget);
             return;
         }
         let mut has_new_entries = false;

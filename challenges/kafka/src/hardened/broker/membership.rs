@@ -141,10 +141,7 @@ impl Broker {
             .iter()
             .filter(|member| **member != current_record.leader);
         for member in successors.filter(|member| member.node != self.me.node) {
-            self.links[member.node]
-                .leaderships_to_send
-                .insert(shard_index);
-            self.links[member.node].schedule_send_by(now);
+            self.links[member.node].schedule_record(shard_index, now);
         }
         current_record.clone()
     }

@@ -47,6 +47,24 @@ fn isolated_follower_does_not_take_over() {
     );
 }
 
+/// `n1` has taken over, but lin-kv's reply to it was lost. It answers the requests of `n2` with the old record.
+#[test]
+fn leader_that_missed_its_own_takeover_gets_the_record() {
+    let mut n2 = SingleBroker::start(2, 3);
+    let old_record = n2.leadership();
+    let in_sync = [1, 2].map(first_incarnation_of).into();
+    let new_record = old_record.with_new_leader(first_incarnation_of(1), in_sync);
+    let batch_with = |record: &Leadership| Batch {
+        leaderships: vec![(0, record.clone())],
+        ..empty_batch(1)
+    };
+    n2.receive(0, batch_with(&new_record));
+    n2.receive(1, batch_with(&old_record));
+    assert_eq!(n2.take_batch_for(1).leaderships, [(0, new_record.clone())]);
+    n2.receive(1, batch_with(&new_record));
+    assert_eq!(n2.take_batch_for(1).leaderships, []);
+}
+
 /// Followers try to take over one after another, 200 ms apart.
 #[test]
 fn takeovers_after_leader_restart_are_staggered() {
