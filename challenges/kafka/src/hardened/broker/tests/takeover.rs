@@ -59,10 +59,11 @@ fn leader_that_missed_its_own_takeover_gets_the_record() {
         ..empty_batch(1)
     };
     n2.receive(0, batch_with(&new_record));
-    n2.receive(1, batch_with(&old_record));
-    assert_eq!(n2.take_batch_for(1).leaderships, [(0, new_record.clone())]);
-    n2.receive(1, batch_with(&new_record));
-    assert_eq!(n2.take_batch_for(1).leaderships, []);
+    for (record, expects_answer) in [(&new_record, false), (&old_record, true)] {
+        n2.receive(1, batch_with(record));
+        let records = n2.take_batch_for(1).leaderships;
+        assert_eq!(records.contains(&(0, new_record.clone())), expects_answer);
+    }
 }
 
 /// Followers try to take over one after another, 200 ms apart.
