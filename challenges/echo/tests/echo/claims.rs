@@ -18,7 +18,7 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(challenge(), [RunsOnMaelstrom]);
 
 #[test]
 fn constant_in_reply_to_is_not_taken_for_a_second_reply() {

@@ -26,7 +26,16 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        RepliesWithIntegers,
+        SurvivesCrashes
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

@@ -37,4 +37,4 @@ fn limits(nodes: usize) -> Limits {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(challenge(), [SendsPeerRequests, FailsOver]);

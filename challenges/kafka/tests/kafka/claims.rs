@@ -30,7 +30,19 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        RepliesWithIntegers,
+        SendsPeerRequests,
+        SurvivesCrashes,
+        BreaksUnderCrashes,
+        FailsOver
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

@@ -27,7 +27,16 @@ fn limits(nodes: usize) -> Limits {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        HasDataModel,
+        HasWrites,
+        SendsPeerRequests,
+        SurvivesCrashes,
+        FailsOver
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

@@ -36,7 +36,19 @@ fn raft_options() -> raft::Options {
     raft::Options::with_request_timeout(REQUEST_TIMEOUT)
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        RepliesWithIntegers,
+        SendsPeerRequests,
+        SurvivesCrashes,
+        BreaksUnderCrashes,
+        FailsOver
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

@@ -42,4 +42,14 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        HasDataModel,
+        HasWrites,
+        RepliesWithIntegers,
+        SendsPeerRequests,
+        SurvivesCrashes,
+        FailsOver
+    ]
+);

@@ -17,7 +17,18 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        RepliesWithIntegers,
+        SendsPeerRequests,
+        BreaksUnderCrashes,
+        FailsOver
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

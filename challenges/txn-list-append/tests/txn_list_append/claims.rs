@@ -30,7 +30,17 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        SendsPeerRequests,
+        SurvivesCrashes,
+        FailsOver
+    ]
+);
 
 #[test]
 #[ignore = "simulates large clusters"]

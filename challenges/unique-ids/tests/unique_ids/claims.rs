@@ -17,7 +17,16 @@ fn challenge() -> Challenge {
     }
 }
 
-test_support::claim_tests!(challenge());
+test_support::claim_tests!(
+    challenge(),
+    [
+        RunsOnMaelstrom,
+        HasDataModel,
+        HasWrites,
+        SurvivesCrashes,
+        BreaksUnderCrashes
+    ]
+);
 
 #[test]
 fn one_broken_reply_neither_fails_a_run_nor_hides_another_bug() {

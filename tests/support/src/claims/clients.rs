@@ -40,8 +40,6 @@ pub fn clients_keep_the_contract_in_a_swarm_and_its_recovery_check(challenge: &C
 }
 
 pub fn clients_keep_the_contract_under_aimed_crashes(challenge: &Challenge) {
-    if challenge.has_writes() {
-        let kills = check_runs(challenge, &swarm(challenge).crashes(1));
-        assert!(kills > 0 || !has_default_seeds(), "{}", challenge.name);
-    }
+    let kills = check_runs(challenge, &swarm(challenge).crashes(1));
+    assert!(kills > 0 || !has_default_seeds(), "{}", challenge.name);
 }

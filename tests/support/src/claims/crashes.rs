@@ -43,6 +43,18 @@ fn claims(challenge: &Challenge) -> Vec<Claim<'_>> {
     claims
 }
 
+pub(super) fn any_survives(challenge: &Challenge) -> bool {
+    claims(challenge)
+        .iter()
+        .any(|claim| matches!(claim.crashes, Some(1..)))
+}
+
+pub(super) fn any_breaks(challenge: &Challenge) -> bool {
+    claims(challenge)
+        .iter()
+        .any(|claim| matches!(claim.crashes, Some(..NODES)))
+}
+
 fn parse_number(cell: &str) -> Option<usize> {
     (cell != "–").then(|| cell.parse().expect("a cell is a number or a dash"))
 }

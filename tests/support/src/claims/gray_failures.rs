@@ -33,6 +33,10 @@ impl Fault {
     }
 }
 
+pub(super) fn has_rows(challenge: &Challenge) -> bool {
+    !rows(challenge, GRAY_FAILURE_HEADINGS).is_empty()
+}
+
 pub fn majority_serves_beside_a_slow_or_half_connected_node_where_stated(challenge: &Challenge) {
     for cells in rows(challenge, GRAY_FAILURE_HEADINGS) {
         let strategy = &cells[1];

@@ -17,6 +17,7 @@ mod limits;
 pub mod maelstrom_options;
 pub mod odd_requests;
 mod options;
+pub mod preconditions;
 pub mod sentences;
 pub mod start;
 pub mod table;
@@ -30,21 +31,26 @@ pub use self::challenge::{Challenge, MakeNode, QueueLoads, Solution, Step, Write
 pub use self::limits::Limits;
 pub use self::options::Options;
 
-/// Declares a test for each check that applies to every challenge. The argument is a [`Challenge`].
+/// Declares a test for each check that applies to a challenge. The arguments are a [`Challenge`], and the list of the
+/// [preconditions](preconditions::Precondition) that it meets. One of the tests fails if that list is wrong.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! claim_tests {
-    ($challenge:expr) => {
+    ($challenge:expr $(, [$($precondition:ident),* $(,)?])? $(,)?) => {
+        #[test]
+        fn listed_preconditions_are_those_that_the_challenge_meets() {
+            use $crate::claims::preconditions;
+            preconditions::assert_listed(&$challenge, &[$($(preconditions::Precondition::$precondition),*)?]);
+        }
+
+        $($($crate::claim_tests!($challenge => $precondition);)*)?
+
         $crate::claim_tests! {
             $challenge;
             table::header_matches_the_table_of_faults,
             crashes::table_of_crashes_has_numbers_if_the_workload_has_writes,
-            start::no_step_sends_a_message_before_maelstrom_is_ready,
             clients::clients_keep_the_contract_in_a_swarm_and_its_recovery_check,
-            clients::clients_keep_the_contract_under_aimed_crashes,
             broken_replies::reply_that_is_always_broken_fails_the_run_and_is_the_headline,
-            broken_replies::integer_out_of_range_fails_the_run,
-            broken_replies::replies_that_break_only_in_the_recovery_check_are_the_headline,
             #[ignore = "slow"]
             maelstrom_options::every_solution_is_valid_within_its_limits,
             #[ignore = "slow"]
@@ -56,17 +62,61 @@ macro_rules! claim_tests {
             #[ignore = "slow"]
             backlog::tasks_pile_up_only_where_stated_while_clients_keep_sending,
             #[ignore = "slow"]
-            crashes::every_solution_survives_its_number_of_crashes,
-            #[ignore = "slow"]
-            crashes::one_more_crash_breaks_every_solution,
-            #[ignore = "slow"]
-            gray_failures::majority_serves_beside_a_slow_or_half_connected_node_where_stated,
-            #[ignore = "slow"]
             odd_requests::odd_value_in_any_field_halts_no_solution,
-            #[ignore = "slow"]
-            odd_requests::client_that_imitates_a_node_is_refused_and_halts_no_solution,
             #[ignore = "stores and audits each step from several seeds: make mutants"]
             sentences::sentences_about_every_step_are_true_on_demand,
+        }
+    };
+    ($challenge:expr => RunsOnMaelstrom) => {
+        $crate::claim_tests! {
+            $challenge;
+            start::no_step_sends_a_message_before_maelstrom_is_ready,
+        }
+    };
+    ($challenge:expr => HasDataModel) => {
+        $crate::claim_tests! {
+            $challenge;
+            broken_replies::replies_that_break_only_in_the_recovery_check_are_the_headline,
+        }
+    };
+    ($challenge:expr => HasWrites) => {
+        $crate::claim_tests! {
+            $challenge;
+            clients::clients_keep_the_contract_under_aimed_crashes,
+        }
+    };
+    ($challenge:expr => RepliesWithIntegers) => {
+        $crate::claim_tests! {
+            $challenge;
+            broken_replies::integer_out_of_range_fails_the_run,
+        }
+    };
+    ($challenge:expr => SendsPeerRequests) => {
+        $crate::claim_tests! {
+            $challenge;
+            #[ignore = "slow"]
+            odd_requests::client_that_imitates_a_node_is_refused_and_halts_no_solution,
+        }
+    };
+    ($challenge:expr => SurvivesCrashes) => {
+        $crate::claim_tests! {
+            $challenge;
+            #[ignore = "slow"]
+            crashes::every_solution_survives_its_number_of_crashes,
+        }
+    };
+    ($challenge:expr => BreaksUnderCrashes) => {
+        $crate::claim_tests! {
+            $challenge;
+            #[ignore = "slow"]
+            crashes::one_more_crash_breaks_every_solution,
+        }
+    };
+    ($challenge:expr => FailsOver) => {
+        $crate::claim_tests! {
+            $challenge;
+            #[ignore = "slow"]
+            gray_failures::majority_serves_beside_a_slow_or_half_connected_node_where_stated,
         }
     };
     ($challenge:expr; $($(#[$attribute:meta])* $module:ident::$check:ident,)+) => {

@@ -8,14 +8,12 @@ use crate::controlled_node::ControlledNode;
 /// Asserts that a node sends no message for five seconds, unless it receives one.
 pub fn no_step_sends_a_message_before_maelstrom_is_ready(challenge: &Challenge) {
     let nodes = ["n0", "n1", "n2"];
-    if challenge.runs_on_maelstrom {
-        for step in &challenge.steps {
-            for id in nodes {
-                let mut node = ControlledNode::start(id, &nodes, step.node_factory())
-                    .expect("the node starts");
-                node.run_for(ms(4990));
-                assert_eq!(node.next_line(), None, "{} {}", challenge.name, step.name);
-            }
+    for step in &challenge.steps {
+        for id in nodes {
+            let mut node =
+                ControlledNode::start(id, &nodes, step.node_factory()).expect("the node starts");
+            node.run_for(ms(4990));
+            assert_eq!(node.next_line(), None, "{} {}", challenge.name, step.name);
         }
     }
 }

@@ -121,16 +121,29 @@ pub fn reply_that_is_always_broken_fails_the_run_and_is_the_headline(challenge: 
     assert_no_flaws(&flaws);
 }
 
+/// Returns the fields of a reply whose integers have a limited range. The protocol allows any integer as a term.
+fn integer_fields(reply: &Value) -> impl Iterator<Item = &String> {
+    reply
+        .as_object()
+        .expect("a reply is an object")
+        .iter()
+        .filter(|(field, value)| value.is_number() && *field != "term")
+        .map(|(field, _)| field)
+}
+
+pub(super) fn has_integers(challenge: &Challenge) -> bool {
+    challenge
+        .workload
+        .requests()
+        .iter()
+        .any(|spec| integer_fields(&spec.reply).next().is_some())
+}
+
 pub fn integer_out_of_range_fails_the_run(challenge: &Challenge) {
     let cluster = Cluster::of_solution(challenge);
     let mut flaws = Vec::new();
     for spec in challenge.workload.requests() {
-        let fields = spec.reply.as_object().expect("a reply is an object");
-        // The protocol allows any integer as a term.
-        let numbers = fields
-            .iter()
-            .filter(|(field, value)| value.is_number() && *field != "term");
-        for (field, _) in numbers {
+        for field in integer_fields(&spec.reply) {
             let damage = Damage::Set(field.clone(), json!(-1_000_000));
             let (run, _) =
                 cluster.run(|_, body| (body["type"] == spec.reply["type"]).then(|| damage.clone()));
@@ -149,9 +162,6 @@ pub fn integer_out_of_range_fails_the_run(challenge: &Challenge) {
 
 pub fn replies_that_break_only_in_the_recovery_check_are_the_headline(challenge: &Challenge) {
     let cluster = Cluster::of_solution(challenge);
-    if challenge.workload.data_model().is_none() {
-        return;
-    }
     let history_only = Cluster {
         checks_recovery: false,
         ..cluster

@@ -54,22 +54,32 @@ fn failures_after_odd_values(solution: &Solution) -> Vec<String> {
     failures
 }
 
+/// Returns the requests that the nodes send each other while they serve ordinary requests.
+fn peer_requests(solution: &Solution) -> Vec<Value> {
+    in_virtual_time(async {
+        let cluster = Cluster::start(solution.step);
+        let ordinary_run = async {
+            set_up(solution, &cluster).await;
+            let outcome = check_service(solution, &cluster, 3).await;
+            outcome.expect("a new cluster serves requests");
+        };
+        cluster.record(ordinary_run).await
+    })
+}
+
+pub(super) fn has_peer_requests(challenge: &Challenge) -> bool {
+    challenge
+        .solutions()
+        .iter()
+        .any(|solution| !peer_requests(solution).is_empty())
+}
+
 pub fn client_that_imitates_a_node_is_refused_and_halts_no_solution(challenge: &Challenge) {
     let mut failures = Vec::new();
     for solution in challenge.solutions() {
-        let mut bodies = Vec::new();
-        in_virtual_time(async {
-            let cluster = Cluster::start(solution.step);
-            let ordinary_run = async {
-                set_up(&solution, &cluster).await;
-                let outcome = check_service(&solution, &cluster, 3).await;
-                outcome.expect("a new cluster serves requests");
-            };
-            bodies = cluster.record(ordinary_run).await;
-        });
         // One message of each shape is enough.
         let mut shapes = BTreeMap::new();
-        for mut body in bodies {
+        for mut body in peer_requests(&solution) {
             body.as_object_mut().expect("an object").remove("msg_id");
             shapes.insert((body["type"].to_string(), odd::pointers(&body)), body);
         }
