@@ -63,9 +63,10 @@ pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
 }
 
 /// Prints a line in bold and in the given color. Prints plain text instead if standard output is not a terminal, or if
-/// `NO_COLOR` is set.
+/// `NO_COLOR` is set and not empty.
 pub fn print_in(color: Color, text: &str) {
-    if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
+    let is_color_off = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    if !io::stdout().is_terminal() || is_color_off {
         return print(text);
     }
     let code = color as u8;
