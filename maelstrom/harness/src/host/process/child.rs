@@ -56,41 +56,35 @@ impl Process {
         reaper: Option<&Reaper>,
         python_hook: Option<&Path>,
     ) -> Result<Process> {
-        let spawn_program = |program: &Path, script: Option<&Path>| {
-            let mut node = node_command(program, data_dir, reports_state);
-            if let Some(directory) = python_hook {
-                super::use_python_hook(&mut node, directory);
-            }
-            // With the permission, the C library would pass a script that lacks `#!` to a shell without reporting that.
-            #[cfg(target_os = "linux")]
-            if script.is_some() || !command.lacks_shebang() {
-                super::debugger::permit_debugger(&mut node);
-            }
-            if let Some(reaper) = reaper {
-                node.env(RUN_ID_VAR, reaper.run_id());
-            }
-            super::spawn(
-                node.args(script)
-                    .args(&command.arguments)
-                    .stdin(Stdio::piped())
-                    .stdout(Stdio::piped())
-                    .stderr(Stdio::piped())
-                    // Give the node its own process group, so that its child processes can be killed with it. This also
-                    // keeps a Ctrl-C in the terminal from reaching the node.
-                    .process_group(0),
-            )
+        // macOS passes a script without `#!` to a shell by itself, so no error would reveal that the line is missing.
+        let runs_in_shell = command.lacks_shebang();
+        let program = if runs_in_shell {
+            Path::new(SHELL)
+        } else {
+            &command.program
         };
-        let program = command.program.as_path();
-        let (child, runs_in_shell) = match spawn_program(program, None) {
-            Err(error)
-                if error.raw_os_error() == Some(rustix::io::Errno::NOEXEC.raw_os_error())
-                    && command.lacks_shebang() =>
-            {
-                (spawn_program(Path::new(SHELL), Some(program)), true)
-            }
-            result => (result, false),
-        };
-        let mut child = child.map_err(|error| command.explain_spawn_error(error))?;
+        let mut node = node_command(program, data_dir, reports_state);
+        if runs_in_shell {
+            node.arg(&command.program);
+        }
+        if let Some(directory) = python_hook {
+            super::use_python_hook(&mut node, directory);
+        }
+        #[cfg(target_os = "linux")]
+        super::debugger::permit_debugger(&mut node);
+        if let Some(reaper) = reaper {
+            node.env(RUN_ID_VAR, reaper.run_id());
+        }
+        let mut child = super::spawn(
+            node.args(&command.arguments)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                // Give the node its own process group, so that its child processes can be killed with it. This also
+                // keeps a Ctrl-C in the terminal from reaching the node.
+                .process_group(0),
+        )
+        .map_err(|error| command.explain_spawn_error(error))?;
         let pipes = (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let (Some(stdin), Some(stdout), Some(stderr)) = pipes else {
             unreachable!("all three streams of the process are pipes")
