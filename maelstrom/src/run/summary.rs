@@ -399,6 +399,10 @@ impl ConsoleSummary<'_> {
     fn metrics_line(&self) -> String {
         let stats = &self.results.stats().overall;
         let mut text = counted(stats.total(), "operation");
+        // The metrics of a part of the run would be taken for Maelstrom's.
+        if self.results.adoption_note().is_some() {
+            return format!("Eddy read {text}");
+        }
         let edn = self.results.to_edn();
         let number_at = |path| value_at(&edn, path)?.as_number();
         if let Some(ok_fraction) = number_at("availability ok-fraction") {

@@ -7,12 +7,13 @@ use eddy_harness::evaluation::{RunTrace, add_observations};
 use eddy_harness::maelstrom_run::MaelstromRun;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::store::{RunDirectory, RunState, RunSummary};
+use eddy_harness::text::counted;
 use eddy_harness::warning::Warning;
 
-use super::disagreement::{Disagreement, is_anomaly_missed};
+use super::disagreement::{Disagreement, adopt_maelstrom_verdict, is_anomaly_missed};
 use super::messages::read_trace;
 use crate::check::{self, Results, Verdict};
-use crate::history::History;
+use crate::history::{History, Kind, Operation};
 use crate::results::RunResult;
 use crate::workload::{AnyWorkload, Decoder, Settings};
 
@@ -59,7 +60,8 @@ pub struct Analysis {
 }
 
 impl Analysis {
-    /// Checks and explains a history.
+    /// Checks and explains a history. If the files of a Maelstrom run lack something that the check needs, the verdict
+    /// is Maelstrom's.
     pub fn new(
         history: History,
         source: Source<'_>,
@@ -70,14 +72,29 @@ impl Analysis {
             source,
             workload,
             settings,
+            has_other_options: false,
         };
-        match source
-            .directory()
-            .filter(|directory| directory.has_maelstrom_files())
-        {
-            Some(directory) => checker.analyze_maelstrom_run(directory, history),
-            None => checker.analyze_own_run(history),
+        checker.analyze(history)
+    }
+
+    /// Like [`new`](Analysis::new), for `settings` that differ from the run's. Maelstrom's verdict does not apply to them.
+    pub fn with_other_options(
+        history: History,
+        source: Source<'_>,
+        workload: &AnyWorkload,
+        settings: &Settings,
+    ) -> Analysis {
+        let checker = Checker {
+            source,
+            workload,
+            settings,
+            has_other_options: true,
+        };
+        let mut analysis = checker.analyze(history);
+        if let Some(disagreement) = &mut analysis.disagreement {
+            disagreement.reason = "Eddy checked the history with your options".to_owned();
         }
+        analysis
     }
 }
 
@@ -99,6 +116,18 @@ impl RunResult {
                 ..self
             };
         };
+        let notes = analysis
+            .problems
+            .iter()
+            .map(|problem| format!("Note: {problem}."));
+        if let Some(adoption_note) = results.adoption_note() {
+            let remarks = Vec::from_iter([adoption_note.to_owned()].into_iter().chain(notes));
+            return RunResult {
+                aside: Some(remarks.join(" ")),
+                warnings: warnings.clone(),
+                ..self
+            };
+        }
         let mut result = RunResult::with_evidence(results, history, warnings, &Stacks::default());
         let is_valid_on_maelstrom = verdict == Verdict::Valid;
         let has_missed_anomaly = is_anomaly_missed(verdict, results);
@@ -133,9 +162,7 @@ impl RunResult {
                 result.summary = None;
             }
         }
-        for problem in &analysis.problems {
-            remarks.push(format!("Note: {problem}."));
-        }
+        remarks.extend(notes);
         RunResult {
             metrics: self.metrics,
             operations: self.operations,
@@ -151,18 +178,73 @@ struct Checker<'a> {
     source: Source<'a>,
     workload: &'a AnyWorkload,
     settings: &'a Settings,
+    has_other_options: bool,
 }
 
 impl Checker<'_> {
-    fn analyze_own_run(&self, history: History) -> Analysis {
+    fn analyze(&self, history: History) -> Analysis {
+        let (history, gap) = self.checkable_part(history);
+        match self
+            .source
+            .directory()
+            .filter(|directory| directory.has_maelstrom_files())
+        {
+            Some(directory) => self.analyze_maelstrom_run(directory, history, gap),
+            None => self.analyze_own_run(history, gap),
+        }
+    }
+
+    /// Returns the part of a history that can be checked. If that is not the whole run, also returns a clause that says
+    /// what is missing.
+    fn checkable_part(&self, history: History) -> (History, Option<String>) {
+        let lacks_result =
+            |entry: &Operation| entry.kind == Kind::Ok && self.workload.lacks_result(entry);
+        let first_without_result = history.clients().find(|entry| lacks_result(entry));
+        if let Some(first) = first_without_result {
+            let count = history
+                .clients()
+                .filter(|entry| lacks_result(entry))
+                .count();
+            let gap = format!(
+                "history.edn has {} without a result, from {:.1} s on. Maelstrom 0.2.3 writes those results only to \
+                 history.txt, which must be complete and in the run's directory",
+                counted(count, &first.f),
+                first.time.as_secs_f64()
+            );
+            let mut start = History::default();
+            for entry in history.iter().take_while(|entry| entry.index < first.index) {
+                start.push_numbered(entry.clone());
+            }
+            return (start, Some(gap));
+        }
+        let directory = self.source.directory();
+        let count = history
+            .clients()
+            .filter(|entry| entry.kind != Kind::Invoke)
+            .count() as u64;
+        let gap = match directory.and_then(RunDirectory::operation_count) {
+            Some(expected) if expected > count => Some(match directory {
+                Some(directory) if history.is_empty() && !directory.has_history() => {
+                    "history.edn is missing".to_owned()
+                }
+                _ => format!(
+                    "the history is truncated: it has {count} of the run's {expected} operations"
+                ),
+            }),
+            _ => None,
+        };
+        (history, gap)
+    }
+
+    fn analyze_own_run(&self, history: History, gap: Option<String>) -> Analysis {
         let directory = self.source.directory();
         let mut warnings = directory.map_or_else(Vec::new, RunDirectory::warnings);
         let mut derived = audit_history(&**self.workload, &history, self.settings);
         derived.retain(|warning| warnings.iter().all(|known| known.kind != warning.kind));
         warnings.append(&mut derived);
 
-        let mut problems = Vec::new();
-        let mut results = self.check(&history, &warnings, &mut problems);
+        let mut results = self.check(&history, &warnings, gap.is_some());
+        let mut problems = Vec::from_iter(gap);
         let run = self.source.run();
         let summary = self.summary(&history, &warnings);
         let trace = run.map_or_else(RunTrace::default, |run| {
@@ -181,11 +263,33 @@ impl Checker<'_> {
         }
     }
 
-    fn analyze_maelstrom_run(&self, directory: &RunDirectory, history: History) -> Analysis {
+    fn analyze_maelstrom_run(
+        &self,
+        directory: &RunDirectory,
+        history: History,
+        gap: Option<String>,
+    ) -> Analysis {
         let run = MaelstromRun::read(directory, history, self.workload, self.settings);
         let mut problems = run.problems.clone();
-        let mut results = self.check(&run.history, &run.warnings, &mut problems);
-        run.explain(&self.summary(&run.history, &run.warnings), &mut results);
+        let mut results = self.check(&run.history, &run.warnings, gap.is_some());
+        // An anomaly in a part of the history is one in the whole, but only under the test's own options.
+        let has_proof = gap.is_some() && results.verdict() == Verdict::Invalid;
+        let lacks_options = self.settings.nodes.is_empty();
+        let mut missing = Vec::from_iter(gap);
+        if lacks_options {
+            missing.push("the test's options are unknown without a complete jepsen.log".to_owned());
+        }
+        if !missing.is_empty()
+            && (lacks_options || !has_proof)
+            && !self.has_other_options
+            && let Some(stored) = directory.results_edn()
+            && results.verdict() != Verdict::of_results(&stored)
+        {
+            adopt_maelstrom_verdict(&mut results, &stored, &missing);
+        } else {
+            problems.extend(missing);
+            run.explain(&self.summary(&run.history, &run.warnings), &mut results);
+        }
         if directory.state() == RunState::Finished && directory.results_edn().is_none() {
             problems
                 .push("results.edn cannot be read, so Maelstrom's verdict is unknown".to_owned());
@@ -202,12 +306,7 @@ impl Checker<'_> {
     }
 
     /// Runs the checkers. If the history may have lost its end, the verdict is unknown unless an anomaly is proven.
-    fn check(
-        &self,
-        history: &History,
-        warnings: &[Warning],
-        problems: &mut Vec<String>,
-    ) -> Results {
+    fn check(&self, history: &History, warnings: &[Warning], is_incomplete: bool) -> Results {
         // A history has no messages between nodes, so their counts come from the stored results.
         let stored_results = self.source.run().and_then(RunDirectory::results_edn);
         let net = stored_results.and_then(|results| results.get("net").cloned());
@@ -215,19 +314,12 @@ impl Checker<'_> {
         let directory = self.source.directory();
         let recovery = directory.map(RunDirectory::recovery_observation);
         add_observations(&mut results, warnings, recovery.unwrap_or_default());
-        let Some(directory) = directory else {
-            return results;
-        };
-        let actual_count = results.stats().overall.total() as u64;
-        if let Some(expected_count) = directory.operation_count()
-            && expected_count > actual_count
-        {
-            problems.push(format!(
-                "the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?"
-            ));
+        if is_incomplete {
             results.interrupt(history.end());
         }
-        if directory.is_history_truncated() {
+        if let Some(directory) = directory
+            && directory.is_history_truncated()
+        {
             match directory.state() {
                 RunState::Aborted(reason) => results.abort(history.end(), reason),
                 _ => results.interrupt(history.end()),

@@ -31,6 +31,19 @@ pub fn is_anomaly_missed(maelstrom: Verdict, results: &Results) -> bool {
     maelstrom == Verdict::Valid && has_anomaly(&results.workload_failures())
 }
 
+/// Replaces Eddy's verdict with that in Maelstrom's `stored` results. Each clause in `missing` names something that
+/// Eddy's check lacked.
+pub(super) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, missing: &[String]) {
+    let finding = failed_checkers(stored)
+        .map(|checkers| format!("Maelstrom reports {checkers}. "))
+        .unwrap_or_default();
+    let note = format!(
+        "{finding}Maelstrom's verdict stands. Eddy could not check the whole run, because {}.",
+        missing.join(", and ")
+    );
+    results.adopt_verdict(Verdict::of_results(stored), note);
+}
+
 /// Two different verdicts on one history.
 pub struct Disagreement {
     pub maelstrom: Verdict,
@@ -48,9 +61,7 @@ impl Disagreement {
         if maelstrom == eddy {
             return None;
         }
-        let reason = if results.is_interrupted() {
-            "the stored history is incomplete".to_owned()
-        } else if maelstrom == Verdict::Valid
+        let reason = if maelstrom == Verdict::Valid
             && let Some(difference) = stricter_rule(results)
         {
             difference.to_owned()

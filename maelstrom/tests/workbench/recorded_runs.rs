@@ -357,6 +357,98 @@ fn interrupted_run_is_named_as_such() {
     );
 }
 
+const KAFKA_ON_0_2_3: &str = "../maelstrom-0.2.3-kafka";
+
+#[test]
+fn final_polls_of_maelstrom_0_2_3_are_read_from_the_text_history() {
+    let stores = Stores::new().with(KAFKA_ON_0_2_3, "run");
+    // An error's message may add lines.
+    let file = stores.path("run/history.txt");
+    let text = fs::read_to_string(&file).unwrap();
+    let text = text.replacen(":info\t:crash\tnil", ":info\t:crash\tnil\tone\ntwo", 1);
+    fs::write(&file, &text).unwrap();
+    for path in ["run", "run/history.edn"] {
+        let (code, stdout, _) = stores.eddy(&format!("analyze {path}"));
+        assert_eq!(code, 0, "{stdout}");
+        assert!(!stdout.contains("could not check"), "{stdout}");
+    }
+
+    // Those results are checked.
+    fs::write(&file, text.replace(r#""4" [[0 1]], "#, "")).unwrap();
+    assert_eq!(stores.eddy("analyze run").0, 1);
+}
+
+#[test]
+fn poll_without_a_result_proves_nothing() {
+    let stores = Stores::new().with(KAFKA_ON_0_2_3, "run");
+    fs::rename(stores.path("run/history.edn"), stores.path("history.edn")).unwrap();
+    let (code, stdout, _) = stores.eddy("analyze history.edn -w kafka");
+    assert_eq!(code, 2, "{stdout}");
+    assert!(stdout.contains("4 polls without a result"), "{stdout}");
+}
+
+#[test]
+fn verdict_of_maelstrom_stands_if_a_file_is_missing_or_damaged() {
+    type Damage = fn(&str) -> Option<String>;
+    let remove: Damage = |_| None;
+    let cut: Damage = |text| Some(text[..text.len() / 4].to_owned());
+    let drop_line: Damage = |text| {
+        let mut lines = Vec::from_iter(text.split_inclusive('\n'));
+        lines.remove(12);
+        Some(lines.concat())
+    };
+    for (name, file, damage, expected_code, note) in [
+        (KAFKA_ON_0_2_3, "history.txt", remove, 0, "without a result"),
+        (KAFKA_ON_0_2_3, "history.txt", cut, 0, "without a result"),
+        (
+            KAFKA_ON_0_2_3,
+            "history.edn",
+            remove,
+            0,
+            "history.edn is missing",
+        ),
+        (
+            KAFKA_ON_0_2_3,
+            "history.edn",
+            cut,
+            0,
+            "of the run's 96 operations",
+        ),
+        (
+            KAFKA_ON_0_2_3,
+            "history.edn",
+            drop_line,
+            0,
+            "of the run's 96 operations",
+        ),
+        ("lost-values", "history.edn", cut, 1, "1 value lost"),
+    ] {
+        let stores = Stores::new().with(name, "store/workload/run");
+        let path = stores.path("store/workload/run").join(file);
+        match damage(&fs::read_to_string(&path).unwrap()) {
+            Some(text) => fs::write(path, text).unwrap(),
+            None => fs::remove_file(path).unwrap(),
+        }
+        let (code, stdout, stderr) = stores.eddy("analyze store/workload/run");
+        assert_eq!(code, expected_code, "{file}: {stdout}{stderr}");
+        assert!(stdout.contains("Maelstrom's verdict stands"), "{stdout}");
+        assert!(stdout.contains(note), "{stdout}");
+    }
+}
+
+#[test]
+fn default_options_do_not_overrule_maelstrom_if_its_log_is_missing() {
+    let run = "store/txn-list-append/run";
+    let stores = Stores::new().with("txn-list-append-local-lists", run);
+    fs::remove_file(stores.path(run).join("jepsen.log")).unwrap();
+    fs::write(stores.path(run).join("results.edn"), "{:valid? true}").unwrap();
+    let (code, stdout, _) = stores.eddy("analyze store");
+    assert_eq!(code, 0, "{stdout}");
+    assert!(stdout.contains("options are unknown"), "{stdout}");
+    let (code, stdout, _) = stores.eddy("analyze store --consistency-models serializable");
+    assert_eq!(code, 1, "{stdout}");
+}
+
 #[test]
 fn incomplete_journal_is_named_and_explains_nothing() {
     let stores = Stores::new().with("broadcast-no-retry", "store/broadcast/1");

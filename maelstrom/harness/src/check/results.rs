@@ -87,6 +87,8 @@ pub struct Results {
     interrupted_at: Option<Duration>,
     /// Why the run ended early, if that was not the user's wish.
     abort_reason: Option<String>,
+    /// The verdict that replaces those of the checkers, and the sentence that says why.
+    adopted: Option<(Verdict, String)>,
     /// What the recovery check saw after the history. It does not count toward the verdict.
     recovery_observation: RecoveryObservation,
 }
@@ -140,6 +142,7 @@ pub fn check(
         attached: Vec::new(),
         interrupted_at: None,
         abort_reason: None,
+        adopted: None,
         recovery_observation: RecoveryObservation::Skipped,
     };
     if let Some(net) = net {
@@ -214,6 +217,19 @@ impl Results {
         self.abort_reason = Some(reason);
     }
 
+    /// Replaces the verdict with that of Maelstrom, which saw more of the run. `note` replaces the checkers' findings.
+    #[doc(hidden)]
+    pub fn adopt_verdict(&mut self, verdict: Verdict, note: String) {
+        self.interrupted_at = None;
+        self.adopted = Some((verdict, note));
+    }
+
+    /// Returns why the verdict was [adopted](Results::adopt_verdict), if it was.
+    #[doc(hidden)]
+    pub fn adoption_note(&self) -> Option<&str> {
+        self.adopted.as_ref().map(|(_, note)| note.as_str())
+    }
+
     /// Returns why the run [aborted](Results::abort), if it did.
     #[doc(hidden)]
     pub fn abort_reason(&self) -> Option<&str> {
@@ -239,7 +255,7 @@ impl Results {
     /// Returns whether a checker's verdict and findings are used. In an interrupted run, they are used only if they
     /// prove an anomaly.
     fn uses_findings_of(&self, analysis: &dyn Analysis) -> bool {
-        !self.is_interrupted() || analysis.proves_anomaly()
+        self.adopted.is_none() && (!self.is_interrupted() || analysis.proves_anomaly())
     }
 
     /// Returns whether the findings of the workload's checker are used. In an interrupted run, they are used only if
@@ -344,6 +360,9 @@ impl Results {
 
     /// Returns the verdict of the run. For an uninterrupted run, this is normally the worst verdict of any checker.
     pub fn verdict(&self) -> Verdict {
+        if let Some((verdict, _)) = self.adopted {
+            return verdict;
+        }
         // If Maelstrom's whole analysis would crash on this history, the verdict is unknown, regardless of the other
         // checkers.
         if self.workload.aborts_run() {
@@ -488,6 +507,9 @@ impl Results {
     /// progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
+        if let Some(note) = self.adoption_note() {
+            return Some(note.to_owned());
+        }
         let mut parts: Vec<String> = self
             .reports()
             .map(|(key, text)| format!("{key}: {text}"))
@@ -619,6 +641,9 @@ impl Results {
             .into_iter()
             .map(|finding| finding.anomaly)
             .collect();
+        if self.adopted.is_some() {
+            return terms;
+        }
         for (key, analysis) in self.sections() {
             let term = match key {
                 "workload" if !self.has_workload_anomaly() => "no-stable-value",

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! net-journal/ ──► journal ──► links ──┬─► messages ──► explanations, pages and traffic
-//! history.edn ───────────────────┘     └─► replay ────► the warnings of the runner and the audits
+//! history.edn, history.txt ──────┘     └─► replay ────► the warnings of the runner and the audits
 //! jepsen.log, node-logs/ ─────────────────────────────► a crash, an ignored node and stack traces
 //! ```
 //!
@@ -25,7 +25,7 @@ use anyhow::Result;
 use crate::audits::audit_history;
 use crate::edn::Value;
 use crate::evaluation::RunTrace;
-use crate::history::History;
+use crate::history::{History, Kind};
 use crate::store::{IgnoredNode, NET_JOURNAL, RunDirectory, RunState, value_at};
 use crate::trace::{MessageTable, fault_intervals};
 use crate::warning::Warning;
@@ -71,6 +71,10 @@ impl MaelstromRun {
         // Maelstrom still records deliveries to a node that has crashed.
         let has_all_output =
             ignored_nodes.is_empty() && !matches!(directory.state(), RunState::Aborted(_));
+        let has_all_operations = directory.operation_count().is_none_or(|count| {
+            let completions = history.clients().filter(|entry| entry.kind != Kind::Invoke);
+            completions.count() as u64 >= count
+        });
         let mut trace = RunTrace::default();
         let mut problems = Vec::new();
         let mut message_log = None;
@@ -80,11 +84,17 @@ impl MaelstromRun {
             .is_dir()
             .then(|| Conversion::read(&journal, &history, Some((&**workload, settings))));
         match conversion {
+            None if directory.state() == RunState::Finished => problems.push(format!(
+                "{NET_JOURNAL} is missing, so Eddy could not check the messages"
+            )),
             None => {}
             Some(Err(error)) => problems.push(format!("{error:#}")),
             Some(Ok(conversion)) => {
                 problems.extend(conversion.table.gap());
                 if !conversion.table.is_truncated() {
+                    message_log = Some(conversion.log);
+                }
+                if message_log.is_some() && has_all_operations {
                     let replay = Replay {
                         workload,
                         settings,
@@ -94,7 +104,6 @@ impl MaelstromRun {
                         origin_ns: conversion.origin_ns,
                     };
                     audit_warnings = Some(replay.warnings(has_all_output));
-                    message_log = Some(conversion.log);
                 }
                 trace.messages = Some(conversion.table);
             }

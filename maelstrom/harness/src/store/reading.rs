@@ -41,7 +41,8 @@ impl RunDirectory {
     }
 
     /// Returns the history that Eddy or Maelstrom wrote. Ignores an incomplete last line, which a killed run can leave
-    /// behind.
+    /// behind. The damaged history of a run that Maelstrom has checked is read up to the damage, and then has fewer
+    /// operations than the [results count](RunDirectory::operation_count).
     ///
     /// # Errors
     ///
@@ -59,6 +60,9 @@ impl RunDirectory {
                 return read_complete_lines(&path)
                     .and_then(|text| history::read_edn(&text))
                     .with_context(|| format!("history {}", path.display()));
+            }
+            if self.has_maelstrom_files() {
+                return upstream::history::read(self, &path);
             }
             return history::read_file(&path);
         }

@@ -5,6 +5,7 @@
 //! skips entries whose values are not valid EDN.
 
 mod failure;
+pub(super) mod history;
 mod ignored;
 
 use std::collections::BTreeMap;
@@ -55,6 +56,13 @@ const WORKLOAD_OPTIONS: [&str; 4] = [
 pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
     let text = read_excerpt(log, SeekFrom::Start(0))?;
     let (_, options_text) = text.split_once("Running test:\n")?;
+    // If the log ends among the options, the missing ones would be taken for their defaults.
+    let ends_among_options = (text.len() as u64) < EXCERPT_BYTES
+        && options_text.lines().all(is_map_line)
+        && !options_text.trim_end().ends_with('}');
+    if ends_among_options {
+        return None;
+    }
     let test_options = Options::read(options_text);
     let workload = test_options
         .text("workload")
@@ -194,13 +202,16 @@ fn read_excerpt(log: &Path, start: SeekFrom) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
+fn is_map_line(line: &str) -> bool {
+    line.starts_with(['{', ' '])
+}
+
 /// The options that could be parsed from the log, by name.
 struct Options(BTreeMap<String, Value>);
 
 impl Options {
     fn read(text: &str) -> Options {
-        let is_map_line = |line: &&str| line.starts_with(['{', ' ']);
-        let lines: Vec<&str> = text.lines().take_while(is_map_line).collect();
+        let lines: Vec<&str> = text.lines().take_while(|line| is_map_line(line)).collect();
         let joined = lines.join("\n");
         let text = joined.strip_prefix('{').unwrap_or(&joined);
         let text = text.strip_suffix('}').unwrap_or(text);

@@ -306,6 +306,13 @@ pub trait Workload: Send + Sync {
         Rules::default()
     }
 
+    /// Returns whether a stored `ok` completion lacks the result that every reply has. The history cannot be checked
+    /// from there on.
+    #[doc(hidden)]
+    fn lacks_result(&self, _completion: &Operation) -> bool {
+        false
+    }
+
     /// Checks a finished history.
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis>;
 }

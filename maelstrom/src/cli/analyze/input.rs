@@ -7,6 +7,7 @@ use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
+use crate::history::{self, History};
 use crate::scheduler::with_installed_launcher;
 use crate::stored::{Source, find_runs, read_record};
 use crate::workload::{AnyWorkload, Settings};
@@ -66,6 +67,7 @@ impl Input {
         }
         if let Some(run) = &run
             && !run.has_history()
+            && !(run.has_maelstrom_files() && run.operation_count().is_some())
         {
             return Err(run_argument::no_history_error(run).to_string());
         }
@@ -88,6 +90,21 @@ impl Input {
             workload,
             settings,
         })
+    }
+
+    /// Reads the history. It is empty if a Maelstrom run has only its results.
+    pub fn history(&self) -> anyhow::Result<History> {
+        match self.source() {
+            Source::Run(run) if !run.has_history() => Ok(History::default()),
+            Source::Run(run) => run.history(),
+            // Maelstrom's `history.edn` may need the files beside it.
+            Source::FileIn(run)
+                if run.has_maelstrom_files() && self.path.ends_with("history.edn") =>
+            {
+                run.history()
+            }
+            Source::FileIn(_) | Source::File => history::read_file(&self.path),
+        }
     }
 
     /// Returns where the history comes from.

@@ -1,7 +1,8 @@
 //! `eddy analyze`: runs the checkers on a stored run or a history file.
 //!
 //! A history can lose its end when the disk fills. `eddy analyze` detects this from the stored results, and treats the
-//! run like an interrupted one: the verdict is `unknown` unless the remaining operations already prove an anomaly.
+//! run like an interrupted one: the verdict is `unknown` unless the remaining operations already prove an anomaly. If
+//! Maelstrom has checked the whole run, its verdict replaces that `unknown`.
 
 mod input;
 
@@ -18,7 +19,6 @@ use super::console::stale_link_warning;
 use super::usage_error;
 use crate::Workbench;
 use crate::check::Availability;
-use crate::history;
 use crate::report;
 use crate::results::MachineLoad;
 use crate::run::{ConsoleSummary, LastLine};
@@ -89,15 +89,17 @@ impl AnalyzeOptions {
 /// Runs `eddy analyze`, and returns the exit code.
 pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8> {
     let input = Input::find(options, workbench).map_err(usage_error)?;
-    let history = match &input.run {
-        Some(run) => run.history()?,
-        None => history::read_file(&input.path)?,
-    };
+    let history = input.history()?;
     let report_dir = options
         .report
         .as_deref()
         .map(create_report_dir)
         .transpose()?;
+    let analyze = if options.changes_test() {
+        Analysis::with_other_options
+    } else {
+        Analysis::new
+    };
     let Analysis {
         history,
         mut results,
@@ -105,13 +107,8 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         trace,
         message_log,
         problems: input_problems,
-        mut disagreement,
-    } = Analysis::new(history, input.source(), &input.workload, &input.settings);
-    if options.changes_test()
-        && let Some(disagreement) = &mut disagreement
-    {
-        disagreement.reason = "Eddy checked the history with your options".to_owned();
-    }
+        disagreement,
+    } = analyze(history, input.source(), &input.workload, &input.settings);
     let directory = input.run.as_ref().map(RunDirectory::path);
     let record = input.record.as_ref();
     let summary = RunSummary {

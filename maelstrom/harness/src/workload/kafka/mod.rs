@@ -195,6 +195,11 @@ impl Workload for Kafka {
         }
     }
 
+    /// The `history.edn` of Maelstrom 0.2.3 has the final polls without their messages.
+    fn lacks_result(&self, completion: &Operation) -> bool {
+        completion.f == "poll" && completion.value == poll().value
+    }
+
     fn check(&self, history: &History, _: &Settings) -> Box<dyn Analysis> {
         Box::new(log::check(history))
     }
