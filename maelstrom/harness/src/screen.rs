@@ -145,11 +145,18 @@ fn command_start(line: &str) -> Option<usize> {
     [0].into_iter().chain(after_colons).find(|&start| {
         let text = line[start..].trim_start();
         text.starts_with("MAELSTROM=")
+            || is_maelstrom_command(text)
             || [program, "eddy", "make", "cargo"].iter().any(|name| {
                 text.strip_prefix(name)
                     .is_some_and(|rest| rest.starts_with(' '))
             })
     })
+}
+
+/// Returns whether `text` is a `maelstrom test` command, which may begin with a path, with Java or with a variable.
+fn is_maelstrom_command(text: &str) -> bool {
+    let starts = ["/", "'/", "java ", "maelstrom ", "EDDY_DATA_DIR="];
+    starts.iter().any(|start| text.starts_with(start)) && text.contains(" test -")
 }
 
 fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
@@ -195,6 +202,12 @@ mod tests {
             wrap("check it with: eddy analyze run", 9),
             "check it\nwith: eddy analyze run"
         );
+        for command in [
+            "  /opt/maelstrom test -w echo --bin node",
+            "replay: java -jar maelstrom.jar test -w echo",
+        ] {
+            assert_eq!(wrap(command, 12), command);
+        }
         assert_eq!(
             wrap("run `go build -o node` now", 9),
             "run\n`go build -o node`\nnow"

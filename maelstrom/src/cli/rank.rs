@@ -135,7 +135,7 @@ fn run_tasks(
     }
     let preferences = options.harness.run_preferences(options.bench);
     let harness = HarnessChoice::choose(tasks, preferences, workbench)?;
-    eprint_line(&harness.announcement);
+    eprint_line(harness.announcement_with_duration());
     harness.run()
 }
 

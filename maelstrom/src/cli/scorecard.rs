@@ -75,7 +75,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
         options.harness.run_preferences(options.bench),
         workbench,
     )?;
-    eprint_line(&chosen_harness.announcement);
+    eprint_line(chosen_harness.announcement_with_duration());
     let results = chosen_harness.run()?;
     let code = exit_code(&results);
     let program_names = challenges

@@ -162,13 +162,12 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
+    let announcement = harness.announcement_with_duration();
     if options.both_solutions {
-        if let Some(duration) = harness.maelstrom_duration() {
-            harness.announcement += &format!(" {duration}");
-        }
-        harness.announcement = wrap_text(&harness.announcement, "");
+        print(&wrap_text(&announcement, ""));
+    } else {
+        print(&announcement);
     }
-    print(&harness.announcement);
     let start_time = ZonedDateTime::now();
     harness.vary_replays()?;
     let results = if options.both_solutions {

@@ -31,7 +31,7 @@ const NODES_MAX: usize = 1500;
 const TIME_AFTER_LOAD: Duration = Duration::from_secs(12);
 
 /// Estimates how many seconds Eddy needs for `jobs` in real time, with at most `runs_max` runs at once.
-pub(super) fn real_time_seconds(jobs: &[Job], cores: usize, runs_max: Option<u64>) -> f64 {
+pub(super) fn real_time_seconds(jobs: &[&Job], cores: usize, runs_max: Option<u64>) -> f64 {
     let share_min = runs_max.map_or(0.0, |count| 1.0 / count as f64);
     let mut longest_run: f64 = 0.0;
     let mut machine_time = 0.0;

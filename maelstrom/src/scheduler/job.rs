@@ -67,7 +67,9 @@ impl Job {
         };
         let mut skip_reason = None;
         if bench == Bench::Maelstrom {
-            if let Some(problem) = maelstrom::unsupported_option(config) {
+            if let Some(problem) = maelstrom::unsupported_option(config)
+                .or_else(|| maelstrom::newer_version_needed(config))
+            {
                 return Err(with_suite_name(problem));
             }
             if let Some(Seeds::Range(_)) = config.seeds {

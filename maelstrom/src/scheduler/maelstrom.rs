@@ -1,7 +1,7 @@
 //! Runs tests by starting Maelstrom as a child process.
 //!
 //! With `--bench maelstrom`, a suite is skipped if Maelstrom lacks its workload or faults. Without `--bench`, such a
-//! suite runs on Eddy. Release 0.2.4 has only partitions. Each stored run has the command that started Maelstrom in
+//! suite runs on Eddy. Releases 0.2.3 and 0.2.4 have only partitions. Each stored run has the command that started Maelstrom in
 //! `command.txt`, and the version of the program in `program-stamp.txt`.
 //!
 //! The verdict and the metrics are Maelstrom's. Eddy checks the history again, to explain a failure and to find
@@ -14,20 +14,24 @@
 //! `eddy compare` ignores it.
 //!
 //! Maelstrom starts the node in the system's temporary directory. Eddy therefore makes an argument absolute if it names
-//! an existing file and contains `.` or `/`.
+//! an existing file and contains `.` or `/`. If a wrapper script starts Maelstrom in another directory, Eddy copies
+//! the run from there into its own store.
 
 mod data_dir;
 mod estimate;
 mod faults;
 mod installation;
+mod launcher;
 mod process;
+mod transcript;
+mod version;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Output};
+use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Error, Result, anyhow, bail};
+use anyhow::{Context, Error, Result, bail};
 use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
@@ -38,17 +42,19 @@ use eddy_harness::store::{
 
 use crate::history::History;
 use crate::report::write_maelstrom_report;
-use crate::results::{LoadMeter, MachineLoad, RunResult};
-use crate::run::housekeeping;
+use crate::results::{LoadMeter, RunResult};
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 use crate::stored::{
     Analysis, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, Source, StoredRun, find_runs,
 };
 
 pub(super) use data_dir::DataDir;
-pub(super) use estimate::{Estimate, format_roughly};
+pub(super) use estimate::{Estimate, format_roughly, total_s};
 pub(super) use faults::{is_installed_fault, is_released_fault};
 pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
+pub(super) use version::newer_version_needed;
+
+use transcript::{TEST_STARTED_LINE, Transcript};
 
 /// Jepsen logs this line once every node has answered `init`.
 const NODES_STARTED_LINE: &str = "Relative time begins now";
@@ -90,17 +96,34 @@ impl Maelstrom {
             .with_context(|| format!("cannot create {}", working_directory.display()))?;
         let earlier_runs = find_runs(&maelstrom_store);
 
-        let mut command = self.test_command(spec, &build.command.program, working_directory)?;
-        let mut command_line = to_shell(&command);
-        let mut data_dir = None;
-        if DataDir::is_needed(&spec.config) {
-            data_dir = Some(DataDir::create(working_directory, &mut command)?);
-            command_line = DataDir::add_to_command(&command_line);
-        }
-        let (output, load) = run_and_measure_load(command, spec);
+        let new_runs = || {
+            let mut runs = find_runs(&maelstrom_store);
+            runs.retain(|run| !earlier_runs.contains(run));
+            runs
+        };
 
-        let mut new_runs = find_runs(&maelstrom_store);
-        new_runs.retain(|run| !earlier_runs.contains(run));
+        let command_line = self.command_line(spec)?;
+        let mut command = self.test_command(spec)?;
+        command.current_dir(working_directory);
+        let data_dir = DataDir::is_needed(&spec.config)
+            .then(|| DataDir::create(working_directory, &mut command))
+            .transpose()?;
+        // A wrapper script usually changes to its own directory, if to any.
+        let mut other_directories = Vec::from_iter(self.launcher.parent().map(Path::to_owned));
+        let mut load_meter = LoadMeter::default();
+        let cancellation = &spec.session.cancellation;
+        let output =
+            process::run_to_completion(command, Duration::MAX, cancellation, |line, group| {
+                if line.contains(TEST_STARTED_LINE) && new_runs().is_empty() {
+                    other_directories.extend(group.working_directories());
+                }
+                if line.contains(NODES_STARTED_LINE) || line.contains(RUN_COMPLETE_LINE) {
+                    load_meter.mark();
+                }
+            });
+        let load = load_meter.finish();
+
+        let mut new_runs = new_runs();
         // Check the build again, because Eddy cannot know when Maelstrom started the nodes.
         let output = match build.check_unchanged() {
             Ok(()) => output,
@@ -115,7 +138,12 @@ impl Maelstrom {
                 return Err(error);
             }
         };
-        let run = transcript.claim_run(new_runs)?;
+        if !new_runs.iter().any(|run| transcript.mentions(run)) {
+            new_runs.extend(transcript.fetch_run(&other_directories, &maelstrom_store)?);
+        }
+        let run = transcript
+            .claim_run(new_runs)
+            .ok_or_else(|| transcript.missing_run_error(self.wrapper()))?;
 
         // Point the store's symlinks, such as `latest`, to this run.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
@@ -133,15 +161,25 @@ impl Maelstrom {
         analyze_and_report(&run, spec, &transcript)
     }
 
-    /// Returns the `maelstrom test` command that runs `spec` on `program`.
-    fn test_command(
-        &self,
-        spec: &TestSpec,
-        program: &Path,
-        working_directory: &Path,
-    ) -> Result<Command> {
+    /// Returns the `maelstrom test` command that runs `spec`, as a line for a shell.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the program cannot be run.
+    pub(super) fn command_line(&self, spec: &TestSpec) -> Result<String> {
+        let line = to_shell(&self.test_command(spec)?);
+        Ok(if DataDir::is_needed(&spec.config) {
+            DataDir::add_to_command(&line)
+        } else {
+            line
+        })
+    }
+
+    fn test_command(&self, spec: &TestSpec) -> Result<Command> {
         let nodes_file = spec.config.nodes_file.as_ref();
         let maelstrom_config = TestConfig {
+            // Maelstrom 0.2.3 rejects its own default workload.
+            workload: Some(spec.config.workload().to_owned()),
             bin: None,
             node_args: Vec::new(),
             lww_kv: None,
@@ -153,8 +191,7 @@ impl Maelstrom {
             .arg("test")
             .args(maelstrom_config.to_args())
             .arg("--bin")
-            .arg(program)
-            .current_dir(working_directory);
+            .arg(&spec.program()?.build.command.program);
         let node_args = &spec.config.node_args;
         if !node_args.is_empty() {
             command
@@ -162,64 +199,6 @@ impl Maelstrom {
                 .args(node_args.iter().map(|arg| with_absolute_path(arg)));
         }
         Ok(command)
-    }
-}
-
-/// Runs Maelstrom, and measures the machine's load while the nodes serve requests.
-fn run_and_measure_load(
-    command: Command,
-    spec: &TestSpec,
-) -> (Result<Output>, Option<MachineLoad>) {
-    let mut load_meter = LoadMeter::default();
-    let cancellation = &spec.session.cancellation;
-    let output = process::run_to_completion(command, Duration::MAX, cancellation, |line| {
-        if line.contains(NODES_STARTED_LINE) || line.contains(RUN_COMPLETE_LINE) {
-            load_meter.mark();
-        }
-    });
-    (output, load_meter.finish())
-}
-
-/// What a Maelstrom process has printed, and how it exited.
-struct Transcript {
-    text: String,
-    status: ExitStatus,
-}
-
-impl Transcript {
-    fn new(output: &Output) -> Transcript {
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        Transcript {
-            text: format!("{stdout}{stderr}"),
-            status: output.status,
-        }
-    }
-
-    /// Returns the run that this process has stored.
-    ///
-    /// There may be several new runs if another Maelstrom ran at the same time. A run that the
-    /// transcript mentions is preferred, and only such a run is registered for housekeeping.
-    fn claim_run(&self, new_runs: Vec<PathBuf>) -> Result<RunDirectory> {
-        let Some(path) = new_runs.into_iter().max_by_key(|run| self.mentions(run)) else {
-            return Err(self.error(&self.text));
-        };
-        let run = RunDirectory::open(&path);
-        if self.mentions(run.path()) {
-            housekeeping::register_run(run.path());
-        }
-        Ok(run)
-    }
-
-    fn mentions(&self, run: &Path) -> bool {
-        run.file_name()
-            .is_some_and(|name| self.text.contains(&*name.to_string_lossy()))
-    }
-
-    /// Returns the failure that `excerpt`, a part of the transcript, describes.
-    fn error(&self, excerpt: &str) -> Error {
-        let failure = MaelstromFailure::of_output(excerpt);
-        anyhow!("{failure} ({})", self.status)
     }
 }
 
@@ -247,7 +226,7 @@ fn analyze_and_report(
         Some(result) if !stored.is_interrupted => result
             .explained_by(&analysis)
             .with_bytes(|| analysis.trace.messages.clone()),
-        _ => return Err(transcript.error(output_after_last_log_line(&transcript.text))),
+        _ => return Err(transcript.unfinished_run_error()),
     };
     result.has_failed_to_start = result.ending() == Ending::Aborted && !have_nodes_started(run);
     let problems = write_maelstrom_report(run, &*spec.workload, analysis)
@@ -308,17 +287,6 @@ fn to_shell(command: &Command) -> String {
 fn have_nodes_started(run: &RunDirectory) -> bool {
     fs::read(run.file("jepsen.log"))
         .is_ok_and(|log| memchr::memmem::find(&log, NODES_STARTED_LINE.as_bytes()).is_some())
-}
-
-/// Returns the part of Maelstrom's output that follows its last `INFO` log line. The earlier output may quote a node's
-/// exceptions, which could be mistaken for a failure of Maelstrom itself.
-fn output_after_last_log_line(output: &str) -> &str {
-    let from_last_log_line = output
-        .rfind("\nINFO [")
-        .map_or(output, |start| &output[start + 1..]);
-    from_last_log_line
-        .split_once('\n')
-        .map_or(from_last_log_line, |(_, rest)| rest)
 }
 
 fn print_warnings(run: &RunDirectory, problems: Vec<String>) {

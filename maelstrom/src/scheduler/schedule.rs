@@ -16,12 +16,13 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use eddy_harness::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
 use eddy_harness::progress::print_above;
+use eddy_harness::screen::line_width;
 use eddy_harness::text::counted;
 
 use super::board::{Board, RunKey};
 use super::capacity::{Demand, nodes_max, real_time_seconds};
 use super::early_failure::other_failure_line;
-use super::maelstrom::{Estimate, format_roughly};
+use super::maelstrom::{Estimate, format_roughly, total_s};
 use super::overload::LoadGauge;
 use super::series::Series;
 use super::worker::Workers;
@@ -38,33 +39,74 @@ use crate::spec::TestSpec;
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
 impl HarnessChoice {
-    /// Says how long the runs on Maelstrom will take, if there are any.
-    pub fn maelstrom_duration(&self) -> Option<String> {
-        let jobs: Vec<&Job> = Series::of(&self.jobs)
-            .iter()
-            .map(|series| series.job)
-            .filter(|job| job.bench == Bench::Maelstrom && job.skip_reason.is_none())
+    /// Returns the announcement of the harness, followed by the time that the runs in real time will take.
+    pub fn announcement_with_duration(&self) -> String {
+        // A search states its own limit.
+        let jobs: Vec<&Job> = self
+            .real_time_jobs()
+            .into_iter()
+            .filter(|job| !job.spec.config.swarm && job.time_limit().is_none())
             .collect();
+        if jobs.is_empty() {
+            return self.announcement.clone();
+        }
         let runs = counted(
             jobs.iter().map(|job| job.seeds.count() as usize).sum(),
             "run",
         );
-        (!jobs.is_empty()).then(|| format!("That takes {} for {runs}.", Estimate::total(&jobs)))
+        let duration = format!("That takes {} for {runs}.", self.duration_of(&jobs));
+        let fits_on_line = self.announcement.len() + duration.len() < line_width();
+        let separator = if fits_on_line { ' ' } else { '\n' };
+        format!("{}{separator}{duration}", self.announcement)
     }
 
-    /// Estimates how long jobs that share one harness will take, as in `about 2 min`. Returns `None`
-    /// for a simulation, whose speed depends on the program.
+    /// Estimates how long the jobs will take, as in `about 2 min`. Returns `None` for a simulation, whose speed depends
+    /// on the program.
     pub fn real_time_duration(&self) -> Option<String> {
-        match self.jobs.first()?.bench {
-            Bench::Simulated => None,
-            Bench::Maelstrom => Some(Estimate::total(&Vec::from_iter(&self.jobs))),
-            Bench::Eddy => {
-                let cores = thread::available_parallelism().map_or(1, usize::from);
-                let runs_max = self.preferences.max_concurrent_runs;
-                Some(format_roughly(real_time_seconds(
-                    &self.jobs, cores, runs_max,
-                )))
-            }
+        let jobs = self.real_time_jobs();
+        (!jobs.is_empty()).then(|| self.duration_of(&jobs))
+    }
+
+    /// Returns the jobs that run in real time. Of jobs that share their runs, it returns only the first.
+    fn real_time_jobs(&self) -> Vec<&Job> {
+        Series::of(&self.jobs)
+            .iter()
+            .map(|series| series.job)
+            .filter(|job| job.bench != Bench::Simulated && job.skip_reason.is_none())
+            .collect()
+    }
+
+    fn duration_of(&self, jobs: &[&Job]) -> String {
+        let (on_maelstrom, on_eddy): (Vec<&Job>, Vec<&Job>) =
+            jobs.iter().partition(|job| job.bench == Bench::Maelstrom);
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let runs_max = self.preferences.max_concurrent_runs;
+        format_roughly(total_s(&on_maelstrom) + real_time_seconds(&on_eddy, cores, runs_max))
+    }
+
+    /// Returns `heading`, followed by an indented line with the `maelstrom test` command of `job`.
+    fn with_maelstrom_command(&self, heading: String, job: &Job) -> String {
+        // If there is no command, the run reports why.
+        match self
+            .maelstrom
+            .as_ref()
+            .map(|maelstrom| maelstrom.command_line(&job.spec))
+        {
+            Some(Ok(command)) => format!("{heading}\n  {command}"),
+            _ => heading,
+        }
+    }
+
+    /// Prints all `maelstrom test` commands, for a subcommand whose rows of results they would otherwise separate.
+    fn print_maelstrom_commands(&self) {
+        let commands: String = self
+            .real_time_jobs()
+            .into_iter()
+            .filter(|job| job.bench == Bench::Maelstrom)
+            .map(|job| self.with_maelstrom_command(format!("{}:", job.suite.label()), job) + "\n")
+            .collect();
+        if !commands.is_empty() && !self.preferences.is_quiet {
+            print_above(commands);
         }
     }
 
@@ -95,6 +137,9 @@ impl HarnessChoice {
         let start_time = Instant::now();
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
+        if self.preferences.prints_each_result {
+            self.print_maelstrom_commands();
+        }
         let series = Series::of(&self.jobs);
         let board = &Board::new(total_runs(&series), &self.preferences);
         let has_real_time_swarm = series.iter().any(|series| series.job.is_real_time_swarm());
@@ -287,7 +332,7 @@ impl Scheduler<'_, '_> {
     }
 
     /// Puts a run on the board. A Maelstrom run reports no progress, so its name includes the estimated time left. If
-    /// there is no terminal, that name is printed.
+    /// there is no terminal, that name is printed. So is the command of a series, unless it was printed at the start.
     fn report_run_start(&mut self, (series_index, run_index): RunKey, seed: Seed) -> Monitor {
         let series = &self.series[series_index];
         let mut name = series.job.run_name(seed);
@@ -300,7 +345,13 @@ impl Scheduler<'_, '_> {
                 .time_estimate
                 .record_run_start(&jobs, run_index, Instant::now());
             name = format!("{}, {time_left}", series.job.suite.label());
-            self.board.print_if_hidden(&format!("Running {name}."));
+            let heading = format!("Running {name}.");
+            let preferences = &self.harness.preferences;
+            if run_index == 0 && !preferences.prints_each_result && !preferences.is_quiet {
+                print_above(self.harness.with_maelstrom_command(heading, series.job));
+            } else {
+                self.board.print_if_hidden(&heading);
+            }
         }
         let jobs = series
             .job_indices

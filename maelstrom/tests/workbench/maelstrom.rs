@@ -108,11 +108,16 @@ impl TestDirectory {
     /// Runs a program, and returns its exit code and its output. In the output, consecutive whitespace is collapsed
     /// into one space.
     fn run(&self, program: &Path, arguments: &str) -> (i32, String) {
+        self.run_with(&self.path("maelstrom"), program, arguments)
+    }
+
+    /// Like [`run`](TestDirectory::run), with another value of `MAELSTROM`.
+    fn run_with(&self, maelstrom: &Path, program: &Path, arguments: &str) -> (i32, String) {
         let output = Command::new(program)
             .args(arguments.split_whitespace())
             .current_dir(self.0.path())
             .env("PATH", self.path("bin"))
-            .env("MAELSTROM", self.path("maelstrom"))
+            .env("MAELSTROM", maelstrom)
             .env_remove("MAELSTROM_SKIP_CHECKS")
             .output()
             .unwrap();
@@ -542,6 +547,148 @@ fn printed_replay_command_runs_in_a_shell() {
     // A run that Eddy did not start has only the command in Maelstrom's log.
     let (_, text) = dir.eddy("analyze recorded");
     assert!(text.contains(&format!("{root}/maelstrom test ")), "{text}");
+}
+
+#[test]
+fn command_of_each_passing_test_is_printed_once_before_the_results() {
+    let dir = TestDirectory::new();
+    dir.set_results(1.0, 555);
+    let script = format!("{FAKE_MAELSTROM}echo \"$0 $@\" > ../../command\n");
+    dir.write_script("maelstrom", &script);
+    for command in ["suite 3b --repeat 2", "test 3b --seeds 2 --bench maelstrom"] {
+        let (code, text) = dir.eddy(&format!("{command} --bin ./node"));
+        assert_eq!(code, 0, "{text}");
+        let started = fs::read_to_string(dir.path("command")).unwrap();
+        assert_eq!(text.matches(started.trim_end()).count(), 1, "{text}");
+        assert!(
+            text.contains("That takes about 1 min for 2 runs."),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn suite_on_eddy_in_real_time_says_how_long_it_will_take() {
+    let dir = TestDirectory::new();
+    let (_, text) = dir.eddy("suite 3b --bin ./node --bench eddy");
+    assert!(text.contains("That takes about 30 s for 1 run."), "{text}");
+}
+
+#[test]
+fn eddy_and_the_check_script_accept_and_refuse_the_same_paths() {
+    let dir = TestDirectory::new();
+    let release_script = "#!/bin/sh\n# ${SCRIPT_DIR}/lib/maelstrom.jar\necho \"started $0\"\n";
+    dir.write_script("bin/java", "#!/bin/sh\necho \"started $3\"\n");
+    symlink(
+        find_program(&["readlink"]).unwrap(),
+        dir.path("bin/readlink"),
+    )
+    .unwrap();
+    for file in [
+        "my tools/maelstrom/maelstrom",
+        "my tools/maelstrom/lib/maelstrom.jar",
+        "built/project.clj",
+        "built/pkg/maelstrom",
+        "built/target/maelstrom-1.jar",
+        "built/target/maelstrom-1-standalone.jar",
+        "unbuilt/project.clj",
+        "unbuilt/pkg/maelstrom",
+        "twice/target/maelstrom-1-standalone.jar",
+        "twice/target/maelstrom-2-standalone.jar",
+        "copied/maelstrom",
+        "maelstrom.tar.bz2",
+    ] {
+        fs::create_dir_all(dir.path(file).parent().unwrap()).unwrap();
+        dir.write_script(file, release_script);
+    }
+    symlink("my tools/maelstrom/maelstrom", dir.path("link")).unwrap();
+    let release = Ok("my tools/maelstrom/maelstrom");
+    let jar = Ok("built/target/maelstrom-1-standalone.jar");
+    for (path, expected) in [
+        ("my tools", release),
+        ("my tools/maelstrom", release),
+        ("link", release),
+        ("built", jar),
+        ("built/pkg/maelstrom", jar),
+        ("built/target", jar),
+        ("built/target/maelstrom-1.jar", jar),
+        ("unbuilt", Err("lein uberjar")),
+        ("unbuilt/pkg/maelstrom", Err("lein uberjar")),
+        ("twice", Err("maelstrom-2-standalone.jar")),
+        ("copied", Err("needs lib/maelstrom.jar beside it")),
+        ("maelstrom.tar.bz2", Err("tar -xf")),
+        ("recorded/results.edn", Err("chmod +x")),
+        ("recorded", Err("no Maelstrom at")),
+    ] {
+        let eddy = Path::new(env!("CARGO_BIN_EXE_eddy"));
+        let eddy_output = dir.run_with(Path::new(path), eddy, "suite 3b --bin ./node");
+        let check = manifest_path("../scripts/check-bench");
+        let check_output = dir.run_with(&dir.path(path), &check, "");
+        match expected {
+            Ok(launcher) => {
+                let launcher = dir.path(launcher).canonicalize().unwrap();
+                let started = format!("started {}", launcher.display());
+                assert_output(eddy_output, 255, &[&started]);
+                assert_output(check_output, 0, &[]);
+            }
+            Err(advice) => {
+                assert_output(eddy_output, 254, &[advice]);
+                assert_output(check_output, 2, &[advice]);
+            }
+        }
+    }
+}
+
+#[test]
+fn run_is_fetched_from_the_directory_of_a_wrapper() {
+    let dir = TestDirectory::new();
+    dir.set_results(1.0, 555);
+    fs::create_dir_all(dir.path("other/place")).unwrap();
+    let wrapper = dir.path("other/place/wrapper");
+    let eddy = Path::new(env!("CARGO_BIN_EXE_eddy"));
+    let run_in = |directory: &str| {
+        let script = format!("#!/bin/sh\ncd \"{directory}\" && exec ../../maelstrom \"$@\"\n");
+        write_executable(&wrapper, &script);
+        dir.run_with(&wrapper, eddy, "suite 3b --bin ./node")
+    };
+    assert_output(run_in("$(dirname \"$0\")"), 0, &["1 of 1"]);
+    assert!(dir.path("store/latest/index.html").is_file());
+
+    fs::create_dir(dir.path("other/unknown")).unwrap();
+    assert_output(
+        run_in("../../other/unknown"),
+        255,
+        &["in the current directory"],
+    );
+}
+
+#[test]
+fn wrapper_that_starts_no_test_is_named() {
+    let dir = TestDirectory::new();
+    dir.write_script("maelstrom", "#!/bin/sh\necho Usage:\necho Commands\n");
+    assert_output(
+        dir.eddy("suite 3b --bin ./node"),
+        255,
+        &[
+            "Usage: Commands",
+            "/maelstrom starts Maelstrom and passes on",
+        ],
+    );
+}
+
+#[test]
+fn newer_consistency_model_is_refused_before_a_run_on_maelstrom_0_2_3() {
+    for (default_workload, is_refused) in [("lin-kv", true), (":lin-kv", false)] {
+        let dir = TestDirectory::new();
+        let help = format!(
+            "#!/bin/sh\n[ \"$2\" != --help ] || {{ echo '-w, --workload NAME  {default_workload}'; exit; }}\n"
+        );
+        dir.write_script("maelstrom", &(help + FAKE_MAELSTROM));
+        let (_, text) =
+            dir.eddy("suite 6a --bin ./node -- --consistency-models strong-read-committed");
+        assert_eq!(text.contains("needs Maelstrom 0.2.4"), is_refused, "{text}");
+        assert_eq!(dir.path("started").exists(), !is_refused);
+    }
 }
 
 #[test]

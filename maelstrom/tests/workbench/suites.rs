@@ -130,9 +130,15 @@ fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
     assert_eq!(json[0]["one-file"]["args"][1], "simple");
 
     let (_, details) = run_eddy(dir.path(), &format!("{arguments} -v"));
-    for text in ["--strategy simple", "echo: 1 node, 5 ops/s."] {
-        assert!(details.contains(text) && !output.contains(text), "{text}");
-    }
+    let conditions = "echo: 1 node, 5 ops/s.";
+    assert!(details.contains(conditions) && !output.contains(conditions));
+    // Without `-v`, only the command of the run has the node's arguments.
+    let mentions = |text: &str| text.matches("--strategy simple").count();
+    assert!(output.contains("/echo -- --strategy simple\n"), "{output}");
+    assert!(
+        mentions(&output) == 1 && mentions(&details) > 1,
+        "{details}"
+    );
 
     let (code, output) = run_eddy(
         dir.path(),

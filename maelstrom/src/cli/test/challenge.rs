@@ -160,7 +160,7 @@ fn choose_harness(
 
 /// Prints which harness will run the test and, for a swarm, how long it will search.
 fn announce(harness: &HarnessChoice, config: &TestConfig) {
-    eprint_line(&harness.announcement);
+    eprint_line(harness.announcement_with_duration());
     if config.swarm {
         let job = &harness.jobs[0];
         let search_limit = match job.time_limit() {

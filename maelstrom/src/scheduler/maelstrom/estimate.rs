@@ -18,11 +18,6 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// Returns the time that all runs of `jobs` should take, as in `about 9 min`.
-    pub fn total(jobs: &[&Job]) -> String {
-        format_roughly(total_s(jobs))
-    }
-
     /// Records the start of a run, and returns the remaining time as text. A *job* is a test that runs once for each of
     /// its seeds, and `jobs` lists the unfinished jobs. The new run belongs to `jobs[0]`, and `run_index` is the run's
     /// zero-based index within that job.
@@ -49,7 +44,8 @@ fn expected_s(job: &Job) -> f64 {
     (job.spec.settings.time_limit + OVERHEAD).as_secs_f64()
 }
 
-fn total_s(jobs: &[&Job]) -> f64 {
+/// Returns the seconds that all runs of `jobs` should take.
+pub fn total_s(jobs: &[&Job]) -> f64 {
     jobs.iter()
         .filter(|job| job.skip_reason.is_none())
         .map(|job| expected_s(job) * job.seeds.count() as f64)

@@ -1,20 +1,14 @@
 //! Finds out which faults the installed Maelstrom can inject.
 
 use std::sync::LazyLock;
-use std::time::Duration;
 
-use anyhow::{Context, Result};
-use eddy_harness::host::Cancellation;
+use anyhow::Result;
 use eddy_harness::stderr::eprint_line;
 
 use super::Maelstrom;
-use super::process::run_to_completion;
 
 /// The faults that Maelstrom has gained since release 0.2.4.
 const NEWER_FAULTS: [&str; 2] = ["kill", "pause"];
-
-/// How long Maelstrom may take to reject an option. Its JVM needs about 20 s to start on an overloaded machine.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns whether every release of Maelstrom has a fault.
 pub fn is_released_fault(name: &str) -> bool {
@@ -37,14 +31,8 @@ pub fn is_installed_fault(name: &str) -> bool {
 
 /// Maelstrom has no command that lists its faults, but it names them when it rejects an unknown one.
 fn query_faults() -> Result<Vec<String>> {
-    let directory = tempfile::tempdir()?;
-    let mut command = Maelstrom::find()?.context("none is installed")?.command();
-    command
-        .args(["test", "--nemesis", "unknown"])
-        .current_dir(directory.path());
-    let output = run_to_completion(command, QUERY_TIMEOUT, &Cancellation::default(), |_| {})?;
-    let text = [output.stdout, output.stderr].concat();
-    Ok(parse_faults(&String::from_utf8_lossy(&text)))
+    let output = Maelstrom::ask(&["test", "--nemesis", "unknown"])?;
+    Ok(parse_faults(&output))
 }
 
 fn parse_faults(output: &str) -> Vec<String> {

@@ -2,11 +2,15 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
-use anyhow::{Result, bail};
-use eddy_harness::host::is_executable;
+use anyhow::{Context, Result};
+use eddy_harness::host::{Cancellation, is_executable};
 use eddy_harness::text::list;
 
+use super::launcher::{self, is_jar};
+use super::process::run_to_completion;
+use crate::programs::expand_home;
 use crate::suite::directory_of_eddy;
 
 /// Where `make maelstrom` installs the *launcher*, which is the script or JAR file that starts Maelstrom. The path is
@@ -20,13 +24,17 @@ const INSTALLER_PATH: &str = "maelstrom/install-upstream";
 const JAVA_VERSION_MIN: u32 = 11;
 
 /// The advice to print if Maelstrom is not installed.
-pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, and name its launcher or its \
-     maelstrom.jar with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
+pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, unpack it, and name its directory \
+     or its script with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
      Or use Eddy instead with BENCH=eddy or --bench eddy";
 
 /// The environment variable that disables the check for required tools. It is meant for launchers that bring their own
 /// tools, such as a script that runs Maelstrom in a container.
 const SKIP_CHECKS_VAR: &str = "MAELSTROM_SKIP_CHECKS";
+
+/// How long Maelstrom may take to reject an option or print its help. Its JVM needs about 20 s to start on an overloaded
+/// machine.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An external program that Maelstrom depends on.
 #[derive(Debug)]
@@ -163,27 +171,28 @@ impl Maelstrom {
     ///
     /// # Errors
     ///
-    /// Returns an error if `MAELSTROM` is set, but there is no launcher at that path.
+    /// Returns an error if `MAELSTROM` is set, but does not lead to a launcher.
     pub fn find() -> Result<Option<Maelstrom>> {
-        let configured_path = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
-        let Some(configured_path) = configured_path.map(PathBuf::from) else {
+        let Some(name) = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty()) else {
             return Ok(Maelstrom::find_in_default_locations());
         };
-        let candidates = [
-            configured_path.join("maelstrom"),
-            configured_path.join("maelstrom.jar"),
-            configured_path.clone(),
-        ];
-        let Some(launcher) = candidates.iter().find(|candidate| candidate.is_file()) else {
-            bail!(
-                "there is no Maelstrom at {}. {INSTALL_ADVICE}",
-                configured_path.display()
-            );
-        };
+        let path = name
+            .into_string()
+            .map_or_else(PathBuf::from, |name| expand_home(name).into());
         Ok(Some(Maelstrom {
-            launcher: launcher.canonicalize()?,
+            launcher: launcher::resolve(&path)?,
             origin: Origin::EnvVar,
         }))
+    }
+
+    /// Starts the Maelstrom that [`find`](Maelstrom::find) returns with arguments that run no test, and returns its output.
+    pub(super) fn ask(arguments: &[&str]) -> Result<String> {
+        let directory = tempfile::tempdir()?;
+        let mut command = Maelstrom::find()?.context("none is installed")?.command();
+        command.args(arguments).current_dir(directory.path());
+        let output =
+            run_to_completion(command, QUERY_TIMEOUT, &Cancellation::default(), |_, _| {})?;
+        Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 
     fn find_in_default_locations() -> Option<Maelstrom> {
@@ -216,11 +225,9 @@ impl Maelstrom {
         if std::env::var_os(SKIP_CHECKS_VAR).is_some_and(|value| !value.is_empty()) {
             return Ok(());
         }
-        // A JAR file or an official Maelstrom release uses the `java` on the `PATH`. Any other launcher may bundle its
-        // own JVM, so do not require Java for it.
-        let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
+        // A wrapper may bundle its own JVM.
         let is_installed = matches!(self.origin, Origin::Installed | Origin::BesideEddy);
-        let needs_java = self.is_jar() || is_release || is_installed;
+        let needs_java = self.wrapper().is_none() || is_installed;
         let needs_dot = workloads
             .into_iter()
             .any(|name| ELLE_WORKLOADS.contains(&name));
@@ -243,21 +250,21 @@ impl Maelstrom {
         }
     }
 
+    /// Returns the launcher if it is neither a JAR file nor the script of a release.
+    pub(super) fn wrapper(&self) -> Option<&Path> {
+        let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
+        (!is_release && !is_jar(&self.launcher)).then_some(&self.launcher)
+    }
+
     /// Returns the command that starts Maelstrom, without arguments.
     pub(super) fn command(&self) -> Command {
-        if !self.is_jar() {
+        if !is_jar(&self.launcher) {
             return Command::new(&self.launcher);
         }
         let mut java = Command::new("java");
         java.args(["-Djava.awt.headless=true", "-jar"])
             .arg(&self.launcher);
         java
-    }
-
-    fn is_jar(&self) -> bool {
-        self.launcher
-            .extension()
-            .is_some_and(|extension| extension == "jar")
     }
 }
 

@@ -2,8 +2,10 @@
 
 #![expect(clippy::disallowed_methods, reason = "Maelstrom runs in real time")]
 
+use std::fs;
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
@@ -24,7 +26,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 ///
 /// Its leader is a shell that waits for the end of its stdin, and then kills the group. Only this process has the other
 /// end of that pipe.
-struct ProcessGroup {
+pub(super) struct ProcessGroup {
     leader: Child,
 }
 
@@ -46,10 +48,47 @@ impl ProcessGroup {
         Ok(ProcessGroup { leader })
     }
 
+    /// Returns the working directories of the group's processes, as far as the system reveals them.
+    pub fn working_directories(&self) -> Vec<PathBuf> {
+        let group = Pid::from_child(&self.leader);
+        let Ok(processes) = fs::read_dir("/proc") else {
+            return working_directories_from_lsof(group);
+        };
+        processes
+            .flatten()
+            .map(|process| process.path())
+            .filter(|process| group_of(process) == Some(group))
+            .filter_map(|process| fs::read_link(process.join("cwd")).ok())
+            .collect()
+    }
+
     fn signal(&self, signal: Signal) {
         // An error means that the group is empty already.
         let _ = kill_process_group(Pid::from_child(&self.leader), signal);
     }
+}
+
+/// Returns the group of the process that has this directory in `/proc`.
+fn group_of(process: &Path) -> Option<Pid> {
+    let status = fs::read_to_string(process.join("stat")).ok()?;
+    // The program's name is followed by its state, its parent and its group.
+    let (_, fields) = status.rsplit_once(") ")?;
+    let group = fields.split(' ').nth(2)?.parse().ok();
+    Pid::from_raw(group.filter(|id| *id > 0)?)
+}
+
+/// macOS has no `/proc`, but comes with `lsof`.
+fn working_directories_from_lsof(group: Pid) -> Vec<PathBuf> {
+    let stdout = Command::new("lsof")
+        .args(["-a", "-d", "cwd", "-F", "n", "-g"])
+        .arg(group.as_raw_nonzero().to_string())
+        .output()
+        .map(|output| output.stdout)
+        .unwrap_or_default();
+    String::from_utf8_lossy(&stdout)
+        .lines()
+        .filter_map(|line| line.strip_prefix('n').map(PathBuf::from))
+        .collect()
 }
 
 impl Drop for ProcessGroup {
@@ -69,7 +108,7 @@ pub(super) fn run_to_completion(
     mut command: Command,
     time_limit: Duration,
     cancellation: &Cancellation,
-    mut on_line: impl FnMut(&str),
+    mut on_line: impl FnMut(&str, &ProcessGroup),
 ) -> Result<Output> {
     let _interrupts = Interrupts::watch()?;
     let group = ProcessGroup::start()?;
@@ -89,7 +128,7 @@ pub(super) fn run_to_completion(
     while cancellation.check().is_ok() {
         match receiver.recv_timeout(POLL_INTERVAL) {
             Ok(Report::Line(line)) => {
-                on_line(&String::from_utf8_lossy(&line));
+                on_line(&String::from_utf8_lossy(&line), &group);
                 stdout.extend(line);
             }
             Ok(Report::Exit(output)) => {
