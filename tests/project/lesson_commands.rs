@@ -8,14 +8,14 @@
 //! `LESSON=broadcast` runs only the commands of one challenge.
 
 use std::path::{Path, PathBuf};
-use std::{env, fs, process, thread};
+use std::{fs, process, thread};
 
 use eddy_harness::skip::skipped;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::compile::{compile_in_starter, eddy};
-use crate::lesson_steps::{Command, Step, all_pages};
+use crate::lesson_steps::{Command, Step, all_pages, is_selected};
 use crate::suites::{MAELSTROM_WORKLOADS, runs_on_maelstrom, suites};
 
 const NEEDS_EDDY: &str = ", needs Eddy";
@@ -253,7 +253,7 @@ fn run_pages(test: &str, select: fn(&[Step]) -> Vec<(&Command, String)>) {
         let run_page = |(number, steps): (usize, Vec<Step>)| {
             scope.spawn(move || {
                 let (challenge, _) = steps[0].title.split_once(':').unwrap();
-                if env::var("LESSON").is_ok_and(|lesson| lesson != challenge) {
+                if !is_selected(challenge) {
                     return Vec::new();
                 }
                 let mut reader = Reader {
@@ -348,7 +348,7 @@ fn command_in_the_middle_of_a_step_gives_the_result_in_its_comment() {
 }
 
 #[test]
-#[ignore = "runs whole official tests; the weekly workflow runs it"]
+#[ignore = "runs whole official tests"]
 fn every_command_gives_the_result_in_its_comment_on_demand() {
     run_pages("commands", |steps| {
         steps

@@ -9,8 +9,8 @@
 //! under a heading such as `[[exercise.README]]`, so a page has only one coding exercise. Each is an edit of the right
 //! answer, in the format of [`Rule`]. Its `name` describes the mistake, and its `symptom` is required.
 
+use std::fs;
 use std::path::Path;
-use std::{env, fs};
 
 use eddy_harness::skip::skipped;
 use test_support::markdown::code_blocks;
@@ -18,7 +18,7 @@ use test_support::markdown::code_blocks;
 use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
 use crate::lesson_rules::{Rule, Rules};
-use crate::lesson_steps::{Command, files_in, follow_section, project_after};
+use crate::lesson_steps::{Command, files_in, follow_section, is_selected, project_after};
 
 const AFTER_THE_CHANGE: &str = "after the change";
 
@@ -75,7 +75,7 @@ fn exercises() -> Vec<Exercise> {
     files_in(&challenges)
         .iter()
         .filter(|folder| folder.is_dir())
-        .filter(|folder| env::var_os("LESSON").is_none_or(|name| folder.ends_with(name)))
+        .filter(|folder| is_selected(folder))
         .flat_map(|folder| files_in(folder))
         .filter(|file| file.extension().is_some_and(|extension| extension == "md"))
         .flat_map(|page| exercises_of(&page, &challenges))

@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
-use crate::lesson_steps::{Command, Step, files_in, follow_lesson};
+use crate::lesson_steps::{Command, Step, files_in, follow_lesson, is_selected};
 
 /// The contents of a `rules.toml`. The keys are the names of pages.
 #[derive(Default, Deserialize)]
@@ -85,7 +85,7 @@ impl Rule {
 fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
     let mut pages = Vec::new();
     for folder in files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges")) {
-        if env::var_os("LESSON").is_some_and(|name| !folder.ends_with(name)) {
+        if !is_selected(&folder) {
             continue;
         }
         for (name, rules) in Rules::of(&folder).pages {
@@ -119,8 +119,17 @@ fn program_without_a_rule_is_rejected_by_a_command_of_its_lesson_for_release() {
         return skipped("the lessons' commands need ptrace on Linux");
     }
     let selection = env::var("RULE").unwrap_or_default();
+    let pages = pages();
+    assert!(
+        selection.is_empty()
+            || pages
+                .iter()
+                .flat_map(|(_, rules)| rules)
+                .any(|rule| rule.name.contains(&selection)),
+        "no rule's name contains RULE={selection:?}"
+    );
     let mut failures = Vec::new();
-    for (steps, rules) in pages() {
+    for (steps, rules) in pages {
         let Step { title, source, .. } = steps.last().unwrap();
         let correct = compile_in_starter("all-rules", source);
         let mut tried = BTreeSet::new();

@@ -1,8 +1,8 @@
 //! Follows each lesson's text as a reader does, and checks that this produces the program of each step.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use test_support::markdown::{CodeBlock, Part, code_blocks, parts};
 
@@ -101,6 +101,21 @@ pub fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .collect()
+}
+
+/// Returns whether to test a challenge's lesson. `LESSON` selects one, and a test fails if there is no such lesson.
+pub fn is_selected(challenge: impl AsRef<Path>) -> bool {
+    let Some(name) = env::var_os("LESSON") else {
+        return true;
+    };
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("challenges")
+        .join(&name);
+    assert!(
+        folder.join("src/simple.rs").exists(),
+        "LESSON={name:?} is not a challenge"
+    );
+    challenge.as_ref().ends_with(name)
 }
 
 /// Returns the files under a directory whose names start with `prefix`.

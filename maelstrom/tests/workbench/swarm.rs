@@ -178,7 +178,7 @@ fn swarm_finds_a_deadlock_of_pre_votes() {
 }
 
 #[test]
-#[ignore = "searches up to 100 seeds for each flaw; the weekly workflow runs it"]
+#[ignore = "searches up to 100 seeds for each flaw"]
 fn search_finds_each_flaw_at_its_stored_seed_on_demand() {
     if !can_simulate() {
         return;

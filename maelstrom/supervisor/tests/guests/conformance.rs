@@ -76,13 +76,13 @@ fn waits_and_timers_conform() {
 /// and the two pipe tests in module `isolation`. If the current user is root, this test reruns those five as an
 /// unprivileged user.
 #[test]
-#[ignore = "needs a C compiler and ptrace"]
+#[ignore = "needs root, a C compiler and ptrace"]
 fn tests_pass_without_privileges() {
     if !can_trace() {
         return;
     }
     if !rustix::process::geteuid().is_root() {
-        return;
+        return crate::report_skip("only root can become another user");
     }
     // Copy the test binary and the C programs to a world-readable directory, because the unprivileged user may have no
     // access to the build directory.
