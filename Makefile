@@ -8,6 +8,7 @@ SEEDS_PERCENT ?= 33
 ARGS ?=
 SHARD ?= $(EDDY_SHARD)
 RESULTS ?=
+FUZZ_TOOLCHAIN ?= +nightly
 
 # zsh and dash do not expand the ~ in `make test-echo MAELSTROM=~/maelstrom`.
 PATH_VARIABLES := BIN CARGO CARGO_TARGET_DIR CARGO_BUILD_TARGET_DIR MAELSTROM MAELSTROM_DIR RESULTS
@@ -187,7 +188,7 @@ bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one
 
 .PHONY: fuzz
 fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-fuzz`)
-	$(CARGO) +nightly fuzz run serve -- -max_total_time=60 $(ARGS)
+	$(CARGO) $(FUZZ_TOOLCHAIN) fuzz run serve -- -max_total_time=60 $(ARGS)
 
 .PHONY: pictures
 pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadcast for one
@@ -207,20 +208,20 @@ frontier: ## Measures the variants of broadcast and regenerates their curves
 	$(CARGO) run --release --locked -p glomers-book --example frontier
 
 .PHONY: scale
-scale: ## Measures broadcast in clusters of up to 4,000 nodes
-	$(CARGO) run --release --locked -p broadcast --example scale -- 25 100 400 1000 4000
+scale: ## Measures broadcast in clusters of up to 4,000 nodes, or of the sizes in ARGS
+	$(CARGO) run --release --locked -p broadcast --example scale -- $(or $(ARGS),25 100 400 1000 4000)
 
 .PHONY: election
 election: ## Measures the strategies of leader-election side by side
 	$(CARGO) run --release --locked -p leader-election --example election
 
 .PHONY: orders
-orders: ## Measures the strategies of orders side by side
-	$(CARGO) run --release --locked -p orders --example strategies
+orders: ## Measures the strategies of orders side by side; ARGS selects scenarios by name
+	$(CARGO) run --release --locked -p orders --example strategies -- $(if $(ARGS),"$(ARGS)")
 
 .PHONY: jobs
-jobs: ## Measures the policies of jobs side by side
-	$(CARGO) run --release --locked -p jobs --example table
+jobs: ## Measures the policies of jobs side by side; ARGS='--seeds 1' is quicker
+	$(CARGO) run --release --locked -p jobs --example table -- $(ARGS)
 
 .PHONY: book
 book: ## Builds the browser book and serves it locally; needs Node.js and npm

@@ -20,13 +20,15 @@ jobs:
       # Stages that share a build share a job.
       matrix:
         stages: >-
-          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests"]') }}
+          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests sim"]') }}
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
-    timeout-minutes: 180
+    timeout-minutes: ${{ inputs.release && 350 || 180 }}
     steps:
       - uses: actions/checkout@v5
+        # The stage `api` compares with the releases, which are earlier commits.
+        with: { fetch-depth: 0 }
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"
       - run: rustup component add clippy rustfmt
@@ -41,7 +43,7 @@ jobs:
   macos:
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     runs-on: macos-15
-    timeout-minutes: 150
+    timeout-minutes: ${{ inputs.release && 350 || 150 }}
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --target wasm32-wasip1
@@ -51,6 +53,8 @@ jobs:
       # The tests that need Linux are skipped here, and listed.
       - run: scripts/verify ${{ inputs.release && '--release' || 'lint first-command test slow-tests' }}
   api:
+    # A release has the stage `api` instead.
+    if: ${{ !inputs.release }}
     # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     runs-on: ubuntu-24.04

@@ -20,3 +20,4 @@ mod runtime_lesson;
 mod shards;
 mod stages;
 mod suites;
+mod targets;

@@ -7,8 +7,8 @@
 //! anomaly, and prints how many operations are left.
 //!
 //! An extended Raft has four more flaws, of kinds that Raft libraries have had: `heartbeat-race`, `retried-read`,
-//! `snapshot-tail` and `stale-pre-vote`. They run with `--require-failover`, and the first reports its log. The weekly
-//! workflow requires the swarm to find each within 100 seeds on three nodes, and `make ci` replays the first seed
+//! `snapshot-tail` and `stale-pre-vote`. They run with `--require-failover`, and the first reports its log. The test
+//! `swarm::search` requires the swarm to find each within 100 seeds on three nodes, and `make ci` replays the first seed
 //! that does.
 //!
 //! Most of the benchmark's time goes to the correct programs. `--seeds` lowers their number of seeds, and `--programs`
