@@ -107,6 +107,10 @@ impl<H: Host> Host for ScaledHost<H> {
         self.inner.is_real_time()
     }
 
+    fn needs_start_times(&self) -> bool {
+        self.inner.needs_start_times()
+    }
+
     fn is_own_limit(&self, error: &Error) -> bool {
         self.inner.is_own_limit(error)
     }

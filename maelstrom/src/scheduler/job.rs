@@ -216,7 +216,7 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
         1
     } else if matches!(task.purpose, Purpose::Search(_)) {
         UNLIMITED_SEEDS
-    } else if bench == Bench::Simulated && needs_several_seeds(&task.suite, spec) {
+    } else if bench == Bench::Simulated && needs_several_seeds(&task.suite) {
         default_seed_count(&spec.settings)
     } else {
         1
@@ -226,12 +226,8 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
 
 /// Returns whether a suite looks for bugs, and therefore needs several seeds. A suite does so if it
 /// is a challenge, or if its performance goals are waived. All others just measure performance.
-fn needs_several_seeds(suite: &Suite, spec: &TestSpec) -> bool {
-    let looks_for_bugs = suite.challenge.is_some() || suite.goal_policy == GoalPolicy::Waived;
-    // Other tests already run this project's own solutions with many seeds. Here, they get several
-    // seeds only if the test has faults.
-    let is_covered = suite.is_final_or_simple_solution && spec.config.faults().is_empty();
-    looks_for_bugs && !is_covered
+fn needs_several_seeds(suite: &Suite) -> bool {
+    suite.challenge.is_some() || suite.goal_policy == GoalPolicy::Waived
 }
 
 #[cfg(test)]

@@ -195,6 +195,13 @@ pub trait Host {
         false
     }
 
+    /// Returns whether the harness must choose when each node starts, because all would otherwise start at the same
+    /// instant.
+    #[doc(hidden)]
+    fn needs_start_times(&self) -> bool {
+        !self.is_real_time()
+    }
+
     /// Returns whether an error of this host means that it cannot run the nodes, rather than that they failed.
     #[doc(hidden)]
     fn is_own_limit(&self, _error: &anyhow::Error) -> bool {

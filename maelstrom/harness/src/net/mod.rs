@@ -472,6 +472,8 @@ impl Net {
                 Pump::Down | Pump::Unregistered => {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
+                // The node has not started yet.
+                Pump::Stopped => self.add_to_inbox(at, message),
                 // The caller can force a delivery through `InFlight`. In that case `at` is zero, and the message
                 // arrives now.
                 _ => self.record_arrival(if at.is_zero() { now } else { at }, dest, message),
@@ -512,14 +514,18 @@ impl Net {
             }
             return;
         }
+        self.add_to_inbox(deadline, message);
+        self.run_pump(now, dest);
+    }
+
+    fn add_to_inbox(&mut self, deadline: Duration, message: Message) {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
-        self.endpoints[dest.index()].inbox.push(Envelope {
+        self.endpoints[message.dest.index()].inbox.push(Envelope {
             deadline,
             sequence,
             message,
         });
-        self.run_pump(now, dest);
     }
 
     /// Delivers messages from an endpoint's inbox until the inbox is empty or the pump has to sleep. Does nothing if

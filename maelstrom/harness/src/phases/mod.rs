@@ -207,7 +207,7 @@ async fn record_history(
     runner.begin_phase("setup");
     match plan.prefix.take() {
         Some(prefix) => resume::run(runner, &mut plan.nemesis, prefix)?,
-        None => setup::run(runner).await?,
+        None => setup::run(runner, plan.seed).await?,
     }
     runner.nodes.is_setup_complete = true;
     runner.announce("Relative time begins now");

@@ -5,7 +5,7 @@
 //! replay are not delivered, because the recording determines what arrives. The replay only checks that the process's
 //! replies match the recorded replies. After the prefix, the run continues normally.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -144,21 +144,29 @@ pub(super) fn run(
     prefix: RecordedPrefix,
 ) -> Result<()> {
     runner.announce("Replaying the earlier run");
-    Replay { runner, nemesis }.replay_prefix(prefix)
+    let mut replay = Replay {
+        unstarted: (0..runner.settings.nodes.len()).collect(),
+        runner,
+        nemesis,
+    };
+    replay.replay_prefix(prefix)
 }
 
 struct Replay<'r, 'a> {
     runner: &'r mut Runner<'a>,
     nemesis: &'r mut Nemesis,
+    /// Each node starts when its first message arrives, as it did in the recorded run.
+    unstarted: BTreeSet<usize>,
 }
 
 impl Replay<'_, '_> {
     fn replay_prefix(&mut self, prefix: RecordedPrefix) -> Result<()> {
-        for node in 0..self.runner.settings.nodes.len() {
-            self.runner.host.start(node)?;
-        }
         let mut replies = Replies::default();
         let in_flight = self.replay_events(&prefix, &mut replies)?;
+        if let Some(&node) = self.unstarted.first() {
+            let name = &self.runner.settings.nodes[node];
+            bail!("the earlier run cannot be resumed, because its record has no init for {name}");
+        }
         self.await_late_replies(&mut replies)?;
         self.adopt_prefix(prefix, in_flight)?;
         self.report_differences(&replies);
@@ -216,7 +224,7 @@ impl Replay<'_, '_> {
                     in_flight.insert(id, message);
                 }
                 MessageEvent::Ended { id, fate, .. } => {
-                    self.replay_fate(at, id, fate, &mut in_flight);
+                    self.replay_fate(at, id, fate, &mut in_flight)?;
                 }
             }
         }
@@ -264,20 +272,21 @@ impl Replay<'_, '_> {
         id: u64,
         fate: Fate,
         in_flight: &mut BTreeMap<u64, Message>,
-    ) {
+    ) -> Result<()> {
         self.runner
             .net
             .restore_fate(at, id, fate, in_flight.get(&id));
         // The original of a duplicate is still in flight.
         if fate == Fate::Duplicated {
-            return;
+            return Ok(());
         }
         let message = in_flight.remove(&id);
         if fate == Fate::Received
             && let Some(message) = message
         {
-            self.replay_delivery(message);
+            self.replay_delivery(message)?;
         }
+        Ok(())
     }
 
     /// Reports whether the nodes reproduced the recorded replies.
@@ -366,14 +375,21 @@ impl Replay<'_, '_> {
         }
     }
 
-    fn replay_delivery(&mut self, message: Message) {
+    fn replay_delivery(&mut self, message: Message) -> Result<()> {
         match self.runner.net.role(message.dest) {
-            Role::Node => self.runner.write_to_node(message.dest.index(), message),
+            Role::Node => {
+                let node = message.dest.index();
+                if self.unstarted.remove(&node) {
+                    self.runner.host.start(node)?;
+                }
+                self.runner.write_to_node(node, message);
+            }
             // The receiver is a built-in service, such as `lin-kv`. Let it handle the request, so that its state is
             // restored. Discard the reply, which is already in the recording.
             Role::Service => drop(self.runner.services.handle(&message, &self.runner.net)),
             Role::Client => {}
         }
+        Ok(())
     }
 
     /// Copies the prefix's history, active faults and in-flight messages into this run.

@@ -184,6 +184,14 @@ pub(super) enum Purpose {
     },
 }
 
+/// A setup request that has not been sent yet.
+pub(crate) struct SetupRequest {
+    client: EndpointId,
+    node: usize,
+    body: Body,
+    reply_type: Cow<'static, str>,
+}
+
 type OnEnd = Box<dyn FnOnce(&mut Runner<'_>, CallOutcome)>;
 
 /// How a call ended.
@@ -247,8 +255,9 @@ impl Runner<'_> {
         self.call(client, node, body, last_msg_id + 1, purpose);
     }
 
-    /// Opens a client for each node, and sends the workload's setup requests, such as `topology`.
-    pub fn send_setup_requests(&mut self) {
+    /// Opens a client for each node, and returns the workload's setup requests, such as `topology`.
+    pub fn prepare_setup_requests(&mut self) -> Vec<SetupRequest> {
+        let mut requests = Vec::new();
         let has_common_setup = self.workload.has_common_set_up();
         let mut setup: Option<(Body, Cow<'static, str>)> = None;
         for node in 0..self.settings.nodes.len() {
@@ -260,10 +269,19 @@ impl Runner<'_> {
                     .set_up(&self.settings, &self.settings.nodes[node])
                     .map(|setup| (encode_request(setup.request, 1), setup.reply_type));
             }
-            if let Some((request, reply_type)) = setup.clone() {
-                self.call_encoded(client, node, request, 1, Purpose::Setup(reply_type));
-            }
+            requests.extend(setup.clone().map(|(body, reply_type)| SetupRequest {
+                client,
+                node,
+                body,
+                reply_type,
+            }));
         }
+        requests
+    }
+
+    pub fn send_setup_request(&mut self, request: SetupRequest) {
+        let purpose = Purpose::Setup(request.reply_type);
+        self.call_encoded(request.client, request.node, request.body, 1, purpose);
     }
 
     /// Sends one request from a newly registered client.

@@ -83,8 +83,28 @@ impl Nodes {
 }
 
 impl Runner<'_> {
+    /// Sends `init` to a node that has not started yet. It and all later messages wait for
+    /// [`start_node`](Runner::start_node).
+    pub fn queue_init(&mut self, node: usize) {
+        self.net
+            .set_receiving(self.host.now(), EndpointId::of_node(node), false);
+        self.send_init(node);
+    }
+
+    /// Starts a node whose `init` is queued. The node's time to reply begins now.
+    pub fn start_node(&mut self, node: usize) -> Result<()> {
+        self.host.start(node)?;
+        let now = self.host.now();
+        if let Some(client) = self.calls.init_client(node) {
+            self.calls
+                .set_deadline(client, now + self.nodes.init_timeout);
+        }
+        self.net.set_receiving(now, EndpointId::of_node(node), true);
+        Ok(())
+    }
+
     /// Opens a new client, which sends `init` to the node.
-    pub fn send_init(&mut self, node: usize) {
+    fn send_init(&mut self, node: usize) {
         let id = json!(self.settings.nodes[node]);
         let names = &self.nodes.names_json;
         let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{names},"msg_id":1}}"#);

@@ -19,6 +19,7 @@ mod side_channels;
 mod simulation;
 mod small_values;
 mod stalls;
+mod starts;
 mod steering;
 mod storms;
 mod warnings;

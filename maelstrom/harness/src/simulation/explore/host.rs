@@ -227,6 +227,11 @@ impl Host for ScheduledHost {
         self.now
     }
 
+    /// The search chooses the order of the nodes' timeouts itself.
+    fn needs_start_times(&self) -> bool {
+        false
+    }
+
     fn start(&mut self, node: usize) -> Result<()> {
         let (host, index_on_host) = self.clocks.host_for_node(node);
         host.start(index_on_host)
