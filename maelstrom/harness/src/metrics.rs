@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
-use crate::store::{stable_latency, value_at};
+use crate::store::{connected_latency, stable_latency, value_at};
 
 /// A metric of a run. A test suite may set a target for each metric.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -34,9 +34,17 @@ pub enum Metric {
     /// missing a message that was already in the log.
     Lag,
     /// A workload-specific metric, such as `failover-median-ms`. The string is the metric's key in the `:workload`
-    /// section of the results. A target for such a metric is always an upper bound.
+    /// section of the results, or the name of a [connected](Metric::connected) latency. A target for such a metric is always an upper bound.
     Workload(String),
 }
+
+/// Each latency, its quantile, and the name of the same quantile of the connected latencies.
+const LATENCIES: [(Metric, f64, &str); 4] = [
+    (Metric::Median, 0.5, "connected-median-ms"),
+    (Metric::P95, 0.95, "connected-p95-ms"),
+    (Metric::P99, 0.99, "connected-p99-ms"),
+    (Metric::Max, 1.0, "connected-max-ms"),
+];
 
 impl Metric {
     /// All variants except `Workload`, in the order in which tables list them.
@@ -65,6 +73,28 @@ impl Metric {
             Metric::Lag => "lag ms",
             Metric::Workload(name) => name,
         }
+    }
+
+    /// Returns the same quantile of the [connected latencies](crate::check::set_full::SetAnalysis::connected_latency), such as
+    /// `connected-max-ms` for `Max`. Returns `None` unless this is `Median`, `P95`, `P99` or `Max`.
+    pub fn connected(&self) -> Option<Metric> {
+        let (_, _, name) = LATENCIES.into_iter().find(|(metric, ..)| metric == self)?;
+        Some(Metric::Workload(name.to_owned()))
+    }
+
+    /// Reverses [`connected`](Metric::connected), and returns any other metric as it is.
+    #[doc(hidden)]
+    pub fn plain(&self) -> Metric {
+        let latency = LATENCIES
+            .into_iter()
+            .find(|(.., name)| *name == self.name());
+        latency.map_or_else(|| self.clone(), |(metric, ..)| metric)
+    }
+
+    /// Returns whether this is a quantile of the connected latencies.
+    #[doc(hidden)]
+    pub fn is_connected(&self) -> bool {
+        self.plain() != *self
     }
 
     /// Returns whether a value meets a target.
@@ -146,10 +176,11 @@ impl Metrics {
                 latencies.quantile_ms(quantile)
             }
         };
-        set_metric(Metric::Median, latency_at_quantile(0.5));
-        set_metric(Metric::P95, latency_at_quantile(0.95));
-        set_metric(Metric::P99, latency_at_quantile(0.99));
-        set_metric(Metric::Max, latency_at_quantile(1.0));
+        for (metric, quantile, connected_name) in LATENCIES {
+            set_metric(metric, latency_at_quantile(quantile));
+            let connected = Metric::Workload(connected_name.to_owned());
+            set_metric(connected, connected_latency(results, quantile));
+        }
         let mut unmeasured = BTreeSet::new();
         let workload_results = results.get("workload").and_then(Value::as_map);
         for (key, value) in workload_results.into_iter().flatten() {

@@ -21,6 +21,8 @@
 //! The broadcast and g-set workloads both use this checker. Apart from sorting the elements once,
 //! it runs in time linear in the number of elements plus the total length of all reads.
 
+mod connected;
+mod connectivity;
 mod elements;
 mod missing;
 mod report;
@@ -36,7 +38,12 @@ use crate::check::Contradiction;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process, quantile};
 
-use elements::{Element, Elements, Read};
+use connected::{Cluster, ConnectedLatencies};
+use elements::{Element, Elements, Read, whole_millis};
+
+pub use connected::SlowestElement;
+#[doc(hidden)]
+pub use connectivity::Connectivity;
 
 /// The maximum length of `SetAnalysis::worst_stale`.
 const WORST_STALE_MAX: usize = 8;
@@ -111,6 +118,7 @@ pub struct SetAnalysis {
     stable_latencies: Vec<Duration>,
     /// The upper bounds on the stable latencies, in ascending order. See `stable_latency_bound`.
     stable_latency_upper_bounds: Vec<Duration>,
+    connected_latencies: ConnectedLatencies,
     lost_latencies: Vec<Duration>,
     contradictions: Vec<Contradiction>,
     explanation: Option<String>,
@@ -121,6 +129,19 @@ impl SetAnalysis {
     /// Returns `None` if no element is stable.
     pub fn stable_latency(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_latencies, q)
+    }
+
+    /// Returns the `q`-quantile (0 to 1) of the *connected latencies*. That is the stable latency,
+    /// with the clock stopped while a reader is not connected to the node that received the add.
+    /// Returns `None` if no element is stable, or if it is unknown which nodes were connected.
+    pub fn connected_latency(&self, q: f64) -> Option<Duration> {
+        quantile(&self.connected_latencies.sorted, q)
+    }
+
+    /// Returns the element with the highest connected latency. Returns `None` if that latency is
+    /// zero or unknown, or if the nodes are unknown.
+    pub fn slowest_element(&self) -> Option<&SlowestElement> {
+        self.connected_latencies.slowest.as_ref()
     }
 
     /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies.
@@ -157,6 +178,19 @@ pub fn check_with_nodes(
     add_function: &str,
     node_of: &NodeOf<'_>,
 ) -> SetAnalysis {
+    check_with_connectivity(history, add_function, node_of, None)
+}
+
+/// Like `check_with_nodes`, but also measures the connected latencies if `connectivity` is known.
+#[doc(hidden)]
+pub fn check_with_connectivity(
+    history: &History,
+    add_function: &str,
+    node_of: &NodeOf<'_>,
+    connectivity: Option<&Connectivity>,
+) -> SetAnalysis {
+    let cluster =
+        connectivity.and_then(|connectivity| Cluster::new(history, connectivity, node_of));
     let mut elements = Elements::default();
     let mut reads = Vec::new();
     for op in history.clients() {
@@ -170,6 +204,9 @@ pub fn check_with_nodes(
                     values: op.value.as_seq().unwrap_or_default(),
                     invocation: invocation.index,
                     completion: op.index,
+                    reader: cluster
+                        .as_ref()
+                        .and_then(|cluster| cluster.separate_reader(op)),
                 });
             }
             _ => {}
@@ -178,7 +215,7 @@ pub fn check_with_nodes(
     elements.process_reads(reads);
     let first_final_read = history.clients().find(|op| op.f == "read" && op.is_final());
     let elements = elements.into_sorted(first_final_read.map(|op| op.index));
-    report::analyze(history, add_function, elements, node_of)
+    report::analyze(history, add_function, elements, node_of, cluster.as_ref())
 }
 
 impl Element<'_> {
@@ -199,12 +236,15 @@ impl Element<'_> {
     /// Returns how long the element had been known when `read` began. `read` is the history index
     /// of a read's invocation. Returns zero if `read` is `None` or began before the element became
     /// known.
-    ///
-    /// Like Jepsen, this method adds 1 ns, and then rounds down to whole milliseconds.
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
-        let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
-        let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));
-        let latency = end.saturating_sub(time(self.known_index).unwrap_or_default());
-        Duration::from_millis(latency.as_millis() as u64)
+        let read = read.and_then(|index| history.get(index));
+        let end = read.map_or(Duration::ZERO, |read| read.time);
+        whole_millis(end.saturating_sub(self.known_at(history)))
+    }
+
+    /// Returns the time at which the element became known, or zero if it never did.
+    fn known_at(&self, history: &History) -> Duration {
+        let known = self.known_index.and_then(|index| history.get(index));
+        known.map_or(Duration::ZERO, |entry| entry.time)
     }
 }

@@ -1,18 +1,25 @@
 //! A wrapper around the checker for grow-only sets (Jepsen's `set-full`). The wrapper adds node names to the checker's
-//! explanations.
+//! explanations, and tells the checker which nodes were connected.
+
+#[cfg(test)]
+mod tests;
 
 pub use eddy_checkers::check::set_full::*;
 
 use crate::history::{History, Process};
+use crate::trace::connectivity;
 use crate::workload::Settings;
 
 /// Checks that every added element appears in later reads.
 ///
 /// `add_op_name` is the name of the operation that adds an element, such as `"broadcast"`. `settings` determines
-/// which node each client uses, so that the explanation of a failure can name the nodes.
+/// which node each client uses, so that the explanation of a failure can name the nodes, and so that the
+/// [connected latency](SetAnalysis::connected_latency) can be measured.
 pub fn check_on(history: &History, add_op_name: &str, settings: &Settings) -> SetAnalysis {
-    check_with_nodes(history, add_op_name, &|process| match process {
+    let node_of = |process| match process {
         Process::Client(process) => settings.node_of(process).map(str::to_owned),
         Process::Nemesis => None,
-    })
+    };
+    let connectivity = connectivity(history, &settings.nodes);
+    check_with_connectivity(history, add_op_name, &node_of, connectivity.as_ref())
 }

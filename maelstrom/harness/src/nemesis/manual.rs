@@ -170,12 +170,13 @@ impl ManualFaults {
                 blocked.extend(&senders);
             }
         }
-        let (partition_id, result) = cut_links(&self.blocked, cx);
         let mut records = Vec::new();
         // A changed partition is recorded as the end of the old partition and the start of a new one.
-        if let Some(previous) = self.partition_id.replace(partition_id) {
+        if let Some(previous) = self.partition_id.take() {
             records.push(end_partition(previous, cx));
         }
+        let (partition_id, result) = cut_links(&self.blocked, cx);
+        self.partition_id = Some(partition_id);
         records.push(FaultRecord {
             f: "start-partition",
             request: manual_marker(),

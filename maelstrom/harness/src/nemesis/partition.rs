@@ -271,7 +271,7 @@ impl Fault for Partition {
         if let Some(fault_id) = self.fault_id.take() {
             cx.faults.borrow_mut().remove(fault_id);
         }
-        partition_end_record()
+        partition_end_record(cx)
     }
 
     fn name(&self) -> String {
@@ -288,11 +288,6 @@ impl Fault for Partition {
 
 /// Cuts the links in `blocked`. Returns the ID of the new network fault, and the value to record in the history.
 pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, Value) {
-    let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
-    let blocked_edn = blocked
-        .iter()
-        .map(|(node, blocked_senders)| (name(node), Value::set(blocked_senders.iter().map(name))));
-    let blocked_edn = Value::Map(blocked_edn.collect());
     let endpoint = |node: &usize| EndpointId::of_node(*node);
     let blocked_endpoints = blocked.iter().map(|(node, blocked_senders)| {
         (
@@ -301,24 +296,46 @@ pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, V
         )
     });
     let fault_id = cx.faults.borrow_mut().cut(blocked_endpoints.collect());
-    (
-        fault_id,
-        Value::Vector([Value::keyword("isolated"), blocked_edn].into()),
-    )
+    (fault_id, links_to_edn(blocked, cx))
+}
+
+/// Returns a value such as `[:isolated {"n1" #{"n2"}}]`.
+fn links_to_edn(blocked: &Blocked, cx: &FaultContext<'_>) -> Value {
+    let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
+    let entries = blocked
+        .iter()
+        .map(|(node, blocked_senders)| (name(node), Value::set(blocked_senders.iter().map(name))));
+    Value::Vector([Value::keyword("isolated"), Value::Map(entries.collect())].into())
 }
 
 /// Ends a partition, and returns the history record for that.
 pub(crate) fn end_partition(id: FaultId, cx: &FaultContext<'_>) -> FaultRecord {
     cx.faults.borrow_mut().remove(id);
-    partition_end_record()
+    partition_end_record(cx)
 }
 
-/// Returns the history record for the end of a partition.
-pub(super) fn partition_end_record() -> FaultRecord {
+/// Returns the history record for a partition that has just ended. If others are still active, the result lists the links
+/// that remain cut, because nothing else says which partition ended.
+fn partition_end_record(cx: &FaultContext<'_>) -> FaultRecord {
+    let faults = cx.faults.borrow();
+    let result = if faults.partitions().next().is_none() {
+        Value::keyword("network-healed")
+    } else {
+        let node =
+            |endpoint: &EndpointId| Some(endpoint.index()).filter(|&node| node < cx.nodes.len());
+        let mut remaining = Blocked::new();
+        for (receiver, senders) in faults.partitions().flatten() {
+            if let Some(receiver) = node(receiver) {
+                let blocked_senders = remaining.entry(receiver).or_default();
+                blocked_senders.extend(senders.iter().filter_map(node));
+            }
+        }
+        links_to_edn(&remaining, cx)
+    };
     FaultRecord {
         f: "stop-partition",
         request: Value::Nil,
-        result: Value::keyword("network-healed"),
+        result,
     }
 }
 

@@ -200,6 +200,11 @@ impl Faults {
         is_dropped
     }
 
+    /// Returns the links that each active partition blocks.
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = &Blocked> {
+        self.cuts.values()
+    }
+
     /// Returns whether any link is cut.
     pub(crate) fn has_cut_links(&self) -> bool {
         self.cuts

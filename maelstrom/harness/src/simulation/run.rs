@@ -612,6 +612,23 @@ impl Run {
             .expect("some value became stable")
     }
 
+    /// Returns a quantile of the connected latencies. That is the [stable latency](Run::stable_latency), with the clock
+    /// stopped while a partition, a pause or a kill separates a reader from the node that received the value.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the workload is not a set workload, if no value ever became stable, or if a custom partition does not
+    /// record which links it cuts.
+    pub fn connected_latency(&self, quantile: f64) -> Duration {
+        let set_analysis = self
+            .results
+            .workload_as::<SetAnalysis>()
+            .expect("the workload is a set");
+        set_analysis
+            .connected_latency(quantile)
+            .expect("some value became stable, and the history says which links were cut")
+    }
+
     /// Returns the fraction of operations that succeeded.
     pub fn ok_fraction(&self) -> f64 {
         f64::from(self.results.availability().ok_fraction())

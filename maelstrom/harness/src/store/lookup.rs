@@ -19,7 +19,17 @@ pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
 /// Returns a quantile of the stable latencies in a results map, in milliseconds. An element's *stable latency* is the
 /// time from when a client adds the element until all reads return it.
 pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
-    let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
+    quantile_at(results, "workload stable-latencies", quantile)
+}
+
+/// Returns a quantile of the [connected latencies](crate::check::set_full::SetAnalysis::connected_latency) in a results
+/// map, in milliseconds. Maelstrom's own results do not have them.
+pub fn connected_latency(results: &Value, quantile: f64) -> Option<f64> {
+    quantile_at(results, "workload connected-latencies", quantile)
+}
+
+fn quantile_at(results: &Value, path: &str, quantile: f64) -> Option<f64> {
+    let latencies = value_at(results, path)?.as_map()?;
     let (_, latency) = latencies
         .iter()
         .find(|(key, _)| key.as_number() == Some(quantile))?;

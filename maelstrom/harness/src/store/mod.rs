@@ -45,7 +45,7 @@ use crate::trace::{LogLine, RecoveryRecord, StateReport};
 
 pub use links::is_copied_link;
 pub(crate) use lookup::anomalies;
-pub use lookup::{failed_checkers, stable_latency, value_at};
+pub use lookup::{connected_latency, failed_checkers, stable_latency, value_at};
 pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 #[doc(hidden)]

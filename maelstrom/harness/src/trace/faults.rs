@@ -2,7 +2,8 @@
 //! for example by healing a partition or restarting a node.
 //!
 //! [`Faults`] builds the intervals from the nemesis's entries in the history. It processes one entry at a time, so it
-//! also works while a run is in progress. Other modules use the intervals, and never parse these entries themselves.
+//! also works while a run is in progress. Other modules use the intervals, and do not parse these entries themselves.
+//! The exception is [`connectivity`](mod@super::connectivity), which needs the exact state of every link.
 //!
 //! The nemesis records each action in two entries: a *request* followed by a *result*.
 

@@ -2,6 +2,7 @@
 //! [states](NodeState) and [log](Log). Explanations, reports and pictures are built from this data. Client operations
 //! are recorded separately, in the [history](crate::history).
 
+mod connectivity;
 mod events;
 mod faults;
 mod latencies;
@@ -13,6 +14,7 @@ mod state_differences;
 mod states;
 mod versioned;
 
+pub(crate) use connectivity::connectivity;
 pub use events::MessageEvent;
 pub use faults::{COLORS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, timings};

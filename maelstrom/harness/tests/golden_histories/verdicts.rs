@@ -84,6 +84,9 @@ fn assert_matches_maelstrom(workload: &str) {
     assert!(differences.is_empty(), "\n{}\n", differences.join("\n"));
 }
 
+/// The metrics that Eddy adds to the results of a set.
+const EDDY_ONLY_KEYS: [&str; 2] = ["connected-latencies", "slowest-value"];
+
 fn record_difference<T: std::fmt::Debug>(
     path: &str,
     expected: &T,
@@ -107,6 +110,10 @@ fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<Stri
             match (expected.get(key), actual.get(key)) {
                 (Some(expected), Some(actual)) => diff(&path, expected, actual, differences),
                 (Some(value), None) => differences.push(format!("{path}: Maelstrom has {value}")),
+                (None, Some(_))
+                    if EDDY_ONLY_KEYS
+                        .iter()
+                        .any(|name| key.as_keyword() == Some(name)) => {}
                 (None, Some(value)) => {
                     differences.push(format!("{path}: Maelstrom has no {value}"))
                 }

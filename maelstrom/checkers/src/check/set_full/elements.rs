@@ -1,6 +1,8 @@
 //! Tracks which reads contained or missed each element of a set.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
 
 use crate::check::interner::Interner;
 use crate::edn::Value;
@@ -12,6 +14,8 @@ pub(super) struct Element<'h> {
     pub value: &'h Value,
     /// The invocation index of the element's first add.
     add_invocation: usize,
+    /// The completion index of the first add that was acknowledged.
+    acknowledgment: Option<usize>,
     /// The history index at which the element became *known* to exist. An element becomes known as
     /// soon as its add is acknowledged or a read returns it.
     pub known_index: Option<usize>,
@@ -19,6 +23,8 @@ pub(super) struct Element<'h> {
     pub last_present: Option<usize>,
     /// The invocation index of the last read that missed the element.
     pub last_absent: Option<usize>,
+    /// The same index for each [reader](Read::reader) that missed the element, latest first.
+    pub last_misses: Vec<usize>,
     /// Whether the element was known before the *final phase* began, but a read in that phase
     /// missed it. The final phase consists of the reads at the end of the run.
     pub is_missed_in_final_phase: bool,
@@ -31,7 +37,18 @@ pub(super) struct Element<'h> {
     copies_in_counted_read: usize,
 }
 
+/// Rounds a latency as Jepsen does, which adds 1 ns and then rounds down to whole milliseconds.
+pub(super) fn whole_millis(latency: Duration) -> Duration {
+    Duration::from_millis((latency + Duration::from_nanos(1)).as_millis() as u64)
+}
+
 impl Element<'_> {
+    /// Returns the index of the add that brought the element into the cluster. If it was added
+    /// several times, that is the first add to succeed.
+    pub fn origin_add(&self) -> usize {
+        self.acknowledgment.unwrap_or(self.add_invocation)
+    }
+
     /// Records that the element was known to exist at history index `completion`.
     fn mark_known(&mut self, completion: usize) {
         self.known_index = Some(
@@ -49,6 +66,8 @@ pub(super) struct Read<'h> {
     pub invocation: usize,
     /// The index of its completion.
     pub completion: usize,
+    /// The node that performed the read, if the misses of each node are tracked.
+    pub reader: Option<usize>,
 }
 
 /// All elements that clients tried to add, in invocation order.
@@ -66,9 +85,11 @@ impl<'h> Elements<'h> {
             self.elements.push(Element {
                 value,
                 add_invocation: invocation,
+                acknowledgment: None,
                 known_index: None,
                 last_present: None,
                 last_absent: None,
+                last_misses: Vec::new(),
                 is_missed_in_final_phase: false,
                 max_copies: 0,
                 counted_read: None,
@@ -80,31 +101,39 @@ impl<'h> Elements<'h> {
     /// Records that the add of `value` was acknowledged.
     pub fn acknowledge(&mut self, value: &Value, completion: usize) {
         if let Some(index) = self.indices.get(value) {
-            self.elements[index].mark_known(completion);
+            let element = &mut self.elements[index];
+            element.acknowledgment.get_or_insert(completion);
+            element.mark_known(completion);
         }
     }
 
     /// Processes the reads. All adds must have been recorded first.
     ///
-    /// Only the latest read that misses an element matters. This method therefore goes through the
-    /// reads from latest to earliest, and stops looking for an element once a read has missed it.
-    /// So each element has at most one unsuccessful lookup, and every successful lookup corresponds
-    /// to a value in some read. The running time is thus linear in the total length of all reads,
-    /// even if many reads are much shorter than the set.
+    /// Only a reader's latest miss of an element matters. This method therefore goes through the
+    /// reads from latest to earliest, and stops looking for an element once the reader has missed
+    /// it. So each element has at most one unsuccessful lookup per reader, and every successful
+    /// lookup corresponds to a value in some read. The running time is thus linear in the total
+    /// length of all reads, even if many reads are much shorter than the set.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
-        let mut never_missed = ShrinkingSet::with_len(self.elements.len());
+        let mut never_missed_by = HashMap::new();
         for read in &reads {
             self.record_read(read);
             // Ignore the elements whose add began after the read completed.
             let end = self
                 .elements
                 .partition_point(|element| element.add_invocation < read.completion);
+            let never_missed = never_missed_by
+                .entry(read.reader)
+                .or_insert_with(|| ShrinkingSet::with_len(self.elements.len()));
             never_missed.retain_before(end, |index| {
                 let element = &mut self.elements[index];
                 let is_present = element.counted_read == Some(read.completion);
                 if !is_present {
-                    element.last_absent = Some(read.invocation);
+                    element.last_absent.get_or_insert(read.invocation);
+                    if read.reader.is_some() {
+                        element.last_misses.push(read.invocation);
+                    }
                 }
                 is_present
             });

@@ -11,6 +11,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use super::connected::Cluster;
 use super::elements::Element;
 use super::{LostElement, NodeOf, Outcome, SetAnalysis, StaleElement, WORST_STALE_MAX, missing};
 use crate::chart::{Chart, Group};
@@ -33,6 +34,7 @@ pub(super) fn analyze(
     add_function: &str,
     elements: Vec<Element>,
     node_of: &NodeOf<'_>,
+    cluster: Option<&Cluster<'_>>,
 ) -> SetAnalysis {
     let with_outcome = |outcome| elements.iter().filter(move |e| e.outcome() == outcome);
     let values = |outcome| with_outcome(outcome).map(|e| e.value.clone()).collect();
@@ -81,6 +83,9 @@ pub(super) fn analyze(
             .collect(),
         stable_latencies: sorted(stable.iter().map(|(latency, _)| *latency)),
         stable_latency_upper_bounds: stable_latency_bounds(history, &stable),
+        connected_latencies: cluster
+            .map(|cluster| cluster.measure(history, &stable))
+            .unwrap_or_default(),
         lost_latencies: sorted(lost.iter().map(lost_latency)),
         contradictions,
         explanation,
@@ -310,6 +315,7 @@ impl Analysis for SetAnalysis {
                 entries.push((name, quantiles_to_edn(samples)));
             }
         }
+        entries.extend(self.connected_latencies.entries());
         Value::map(entries)
     }
 
@@ -355,7 +361,7 @@ impl Analysis for SetAnalysis {
     }
 }
 
-fn quantiles_to_edn(latencies: &[Duration]) -> Value {
+pub(super) fn quantiles_to_edn(latencies: &[Duration]) -> Value {
     // The keys are the quantiles. Maelstrom prints the quantiles 0 and 1 as integers.
     let keys = [0.into(), 0.5.into(), 0.95.into(), 0.99.into(), 1.into()];
     let entries = keys.into_iter().filter_map(|key: Value| {
@@ -365,7 +371,7 @@ fn quantiles_to_edn(latencies: &[Duration]) -> Value {
     Value::Map(entries.collect())
 }
 
-fn millis(duration: Duration) -> Value {
+pub(super) fn millis(duration: Duration) -> Value {
     Value::from(duration.as_millis() as i128)
 }
 

@@ -11,7 +11,7 @@ use rand::seq::SliceRandom;
 use super::{Attack, format_node_names};
 use crate::edn::Value;
 use crate::nemesis::adversary::round::Cut;
-use crate::nemesis::partition::{Blocked, cut_links, partition_end_record, split_nodes};
+use crate::nemesis::partition::{Blocked, cut_links, end_partition, split_nodes};
 use crate::nemesis::{Fault, FaultContext, FaultRecord, Loss};
 use crate::net::{DroppedMessage, EndpointId};
 use crate::text::counted;
@@ -135,8 +135,7 @@ impl Attack {
 
     pub(super) fn heal_partition(&mut self, cx: &mut FaultContext<'_>) {
         if let Some(id) = self.partition.take() {
-            cx.faults.borrow_mut().remove(id);
-            self.records.push(partition_end_record());
+            self.records.push(end_partition(id, cx));
         }
     }
 

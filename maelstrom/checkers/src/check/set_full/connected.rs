@@ -1,0 +1,212 @@
+//! Measures the *connected latency*: the stable latency, with the clock stopped while an element
+//! could not have traveled.
+//!
+//! An element's *origin* is the node that received its add. For each node that reads, a clock runs
+//! from when the element became known until that reader's last miss, but only while the reader and
+//! the origin are connected. A restart of the reader resets its clock, because it may have had the
+//! element before. The element's latency is the largest over all readers.
+//!
+//! The metric errs in the program's favor, because it ignores that a third node may hold the
+//! element.
+//!
+//! Each reader costs one pass over its reads and over the elements. Each pair of nodes with a miss
+//! costs one pass over the changes of the faults.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use super::connectivity::{Clock, Connectivity};
+use super::elements::{Element, whole_millis};
+use super::report::{millis, quantiles_to_edn};
+use crate::edn::Value;
+use crate::history::{History, Operation, Process};
+
+/// The element with the highest connected latency.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SlowestElement {
+    /// The element.
+    pub element: Value,
+    /// Its connected latency.
+    pub latency: Duration,
+    /// The node that received the add.
+    pub origin: String,
+    /// The node that missed the element for longest.
+    pub reader: String,
+    /// The time at which the element became known.
+    pub known_at: Duration,
+    /// The time at which the reader's last read that missed the element began.
+    pub missed_at: Duration,
+}
+
+/// The connected latencies of the stable elements.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ConnectedLatencies {
+    /// The latencies in ascending order. The list is empty if they are unknown.
+    pub sorted: Vec<Duration>,
+    pub slowest: Option<SlowestElement>,
+}
+
+/// The nodes of a run: which of them each client uses, and which were connected.
+pub(super) struct Cluster<'a> {
+    connectivity: &'a Connectivity,
+    nodes_by_process: HashMap<u64, usize>,
+}
+
+/// A reader's last miss of an element.
+struct Miss<'h> {
+    reader: usize,
+    /// The invocation of the read.
+    read: &'h Operation,
+    /// How long the reader's clock had run by then.
+    latency: Duration,
+}
+
+impl<'a> Cluster<'a> {
+    /// Returns `None` if the run has faults, and the node of a client is unknown.
+    pub fn new(
+        history: &History,
+        connectivity: &'a Connectivity,
+        node_of: &super::NodeOf<'_>,
+    ) -> Option<Cluster<'a>> {
+        let names = connectivity.nodes().iter().map(String::as_str);
+        let positions: HashMap<&str, usize> = names.zip(0..).collect();
+        let mut nodes_by_process = HashMap::new();
+        for entry in history.iter() {
+            if let Process::Client(process) = entry.process
+                && !nodes_by_process.contains_key(&process)
+            {
+                match node_of(entry.process).and_then(|name| positions.get(&*name)) {
+                    Some(&node) => {
+                        nodes_by_process.insert(process, node);
+                    }
+                    None if connectivity.has_faults() => return None,
+                    None => {}
+                }
+            }
+        }
+        Some(Cluster {
+            connectivity,
+            nodes_by_process,
+        })
+    }
+
+    /// Returns the node that performs a read, if its misses must be tracked separately. Without
+    /// faults all clocks agree, so only the last miss of any reader matters.
+    pub fn separate_reader(&self, read: &Operation) -> Option<usize> {
+        self.node_of(read)
+            .filter(|_| self.connectivity.has_faults())
+    }
+
+    fn node_of(&self, entry: &Operation) -> Option<usize> {
+        match entry.process {
+            Process::Client(process) => self.nodes_by_process.get(&process).copied(),
+            Process::Nemesis => None,
+        }
+    }
+
+    /// Measures the elements in `stable`, each of which comes with its stable latency.
+    pub fn measure(
+        &self,
+        history: &History,
+        stable: &[(Duration, &Element)],
+    ) -> ConnectedLatencies {
+        let origin_of = |element: &Element| self.node_of(history.get(element.origin_add())?);
+        // The elements of one origin share their clocks.
+        let mut elements = stable.to_vec();
+        elements.sort_by_cached_key(|(_, element)| origin_of(element));
+        let mut result = ConnectedLatencies::default();
+        for group in elements.chunk_by(|(_, a), (_, b)| origin_of(a) == origin_of(b)) {
+            let Some(origin) = origin_of(group[0].1) else {
+                // The nodes are unknown, so the run has no faults.
+                result
+                    .sorted
+                    .extend(group.iter().map(|(latency, _)| *latency));
+                continue;
+            };
+            let mut clocks = HashMap::new();
+            for &(stable_latency, element) in group {
+                let known_at = element.known_at(history);
+                let miss = self.longest_miss(history, element, origin, &mut clocks);
+                // In real time, the last miss in the history may not be the one with the latest time.
+                let latency = miss.as_ref().map_or(Duration::ZERO, |miss| {
+                    whole_millis(miss.latency).min(stable_latency)
+                });
+                result.sorted.push(latency);
+                let highest = result.slowest.as_ref().map(|slowest| slowest.latency);
+                if let Some(miss) = miss.filter(|_| latency > highest.unwrap_or_default()) {
+                    let names = self.connectivity.nodes();
+                    result.slowest = Some(SlowestElement {
+                        element: element.value.clone(),
+                        latency,
+                        origin: names[origin].clone(),
+                        reader: names[miss.reader].clone(),
+                        known_at,
+                        missed_at: miss.read.time,
+                    });
+                }
+            }
+        }
+        result.sorted.sort_unstable();
+        result
+    }
+
+    /// Returns the miss of the reader whose clock ran longest. `clocks` holds those between the
+    /// origin and each reader.
+    fn longest_miss<'h>(
+        &self,
+        history: &'h History,
+        element: &Element,
+        origin: usize,
+        clocks: &mut HashMap<usize, Clock<'a>>,
+    ) -> Option<Miss<'h>> {
+        let known_at = element.known_at(history);
+        let mut longest: Option<Miss<'h>> = None;
+        for &index in element.last_absent.iter().chain(&element.last_misses) {
+            let read = history.get(index)?;
+            let so_far = longest.as_ref().map_or(Duration::ZERO, |miss| miss.latency);
+            if read.time.saturating_sub(known_at) <= so_far {
+                continue;
+            }
+            let reader = self.node_of(read)?;
+            // A read that began before a restart may have been answered after it.
+            let completion = history.completion(read)?;
+            let restart = self.connectivity.last_restart(reader, completion.index);
+            let start = known_at.max(restart.unwrap_or_default());
+            let latency = clocks
+                .entry(reader)
+                .or_insert_with(|| self.connectivity.clock(origin, reader))
+                .elapsed(start, read.time);
+            if latency > so_far {
+                longest = Some(Miss {
+                    reader,
+                    read,
+                    latency,
+                });
+            }
+        }
+        longest
+    }
+}
+
+impl ConnectedLatencies {
+    /// Returns the entries for the results map. There are none if the latencies are unknown.
+    pub fn entries(&self) -> Vec<(&'static str, Value)> {
+        let mut entries = Vec::new();
+        if !self.sorted.is_empty() {
+            entries.push(("connected-latencies", quantiles_to_edn(&self.sorted)));
+        }
+        if let Some(slowest) = &self.slowest {
+            let fields = [
+                ("value", slowest.element.clone()),
+                ("latency-ms", millis(slowest.latency)),
+                ("origin", slowest.origin.as_str().into()),
+                ("reader", slowest.reader.as_str().into()),
+                ("known-ms", millis(slowest.known_at)),
+                ("missed-ms", millis(slowest.missed_at)),
+            ];
+            entries.push(("slowest-value", Value::map(fields)));
+        }
+        entries
+    }
+}
