@@ -1,10 +1,8 @@
-//! The JSON form of the messages between nodes.
+//! The messages between nodes, and their JSON form. All times in them are in milliseconds.
 
 use serde::{Deserialize, Serialize};
 
-use crate::logs::{Item, Logs, Origin, Run, Vector};
-use crate::star::delta::MAX_VALUES;
-use crate::star::message::{Header, Message};
+use crate::logs::{Origin, Run, Vector};
 
 /// A message from one node to another. To receive it, add the variant `Gossip(Gossip<T>)` to the node's request enum.
 /// Serde must tag that enum with a `type` field and write the variant names in snake case.
@@ -19,121 +17,118 @@ pub struct Gossip<T> {
         skip_serializing_if = "Vec::is_empty"
     )]
     pub(crate) runs: Vec<Run<T>>,
-    /// The header of a star's message, or `None` if the message bypasses the star. The box keeps the request enum of a
-    /// node small.
+    /// Set on a message between a hub and its leaf. The box keeps the request enum of a node small.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) head: Option<Box<Header>>,
-    /// Set only on messages between the groups of a large cluster.
+    pub(crate) batch: Option<Box<Batch>>,
+    /// Set on a message with which two nodes compare their logs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) between: Option<BetweenGroups>,
-    /// Set only on the messages with which two nodes compare their logs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) anti_entropy: Option<Step>,
+    pub(crate) sync: Option<Box<Sync>>,
 }
 
-/// The three messages of [`crate::anti_entropy`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Step {
-    /// The sender holds these values.
-    Offer(Vector),
-    /// The sender holds these values, and asks for all others.
-    Request(Vector),
-    /// The message carries requested values.
-    Repair,
+/// The header of a message of the [star](crate::star).
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Batch {
+    /// The message's number on its link, counted from 1.
+    pub(crate) seq: u64,
+    /// The time since the sender started.
+    pub(crate) at: u64,
+    /// Acknowledges a batch: the last `at` that the sender has received, and the time since it arrived.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) echo: Option<(u64, u64)>,
+    /// Whether the sender waits for an echo of this batch.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) ack: bool,
+    /// New values that the sender holds, but that this message does not carry.
+    #[serde(default, skip_serializing_if = "Vector::is_empty")]
+    pub(crate) have: Vector,
+    /// Whether the hub has stopped its rounds. Any other round promises that one more will follow.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) idle: bool,
+    /// The hub's schedule, if it has a reliable one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) schedule: Option<Schedule>,
+    /// How soon the hub should pass the values on, or `None` if its next scheduled round is soon enough.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) due_in: Option<u64>,
 }
 
-/// The kinds of message between groups. See [`crate::scale`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum BetweenGroups {
-    /// A message of the star of hubs. The root lists the hubs of the groups that have failed over.
-    Hubs(Vec<usize>),
-    /// The sender is not a hub. The incarnation is the one that the receiver has addressed.
-    NotAHub(Option<u32>),
+/// What a hub announces about its next round.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Schedule {
+    /// The time until the round departs.
+    pub(crate) next: u64,
+    /// How much later than usual a message may arrive.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) jitter: u64,
 }
+
+/// The header of a message of [`crate::repair`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sync {
+    /// All values that the sender holds. A ping and its answer leave this out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) holds: Option<Vector>,
+    /// The values that the sender has received but [cannot use yet](crate::reassembly). A transfer continues after them.
+    #[serde(default, skip_serializing_if = "Vector::is_empty")]
+    pub(crate) waiting: Vector,
+    /// Between a hub and its leaf, the number of the sender's last batch.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) seq: u64,
+    /// The time since the sender started, if it wants an answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) ask: Option<u64>,
+    /// The `ask` that this message answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) answer: Option<u64>,
+    /// Whether the sender of an answer is in touch with its hub, as far as it knows.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) served: bool,
+    /// The leaves that the sender cannot reach, and that the receiver should ask in its place.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unreached: Vec<usize>,
+}
+
+fn is_default<V: Default + PartialEq>(value: &V) -> bool {
+    *value == V::default()
+}
+
+/// Messages, each with the index of its receiver.
+pub(crate) type Outbox<T> = Vec<(usize, Gossip<T>)>;
 
 impl<T> Gossip<T> {
     /// Returns a message that has only values.
     pub(crate) fn of(runs: Vec<Run<T>>) -> Self {
         Self {
             runs,
-            head: None,
-            between: None,
-            anti_entropy: None,
+            batch: None,
+            sync: None,
         }
     }
-}
 
-impl<T> From<Message<T>> for Gossip<T> {
-    fn from(message: Message<T>) -> Self {
-        Self {
-            head: Some(Box::new(message.head)),
-            ..Self::of(message.runs)
-        }
+    pub(crate) fn with_batch(self, batch: Batch) -> Self {
+        let batch = Some(Box::new(batch));
+        Self { batch, ..self }
     }
-}
 
-impl<T> From<Step> for Gossip<T> {
-    fn from(step: Step) -> Self {
-        Self {
-            anti_entropy: Some(step),
-            ..Self::of(Vec::new())
-        }
+    pub(crate) fn with_sync(self, sync: Sync) -> Self {
+        let sync = Some(Box::new(sync));
+        Self { sync, ..self }
     }
-}
 
-impl<T: Item> Gossip<T> {
-    pub(crate) fn into_message(self) -> Option<Message<T>> {
-        Some(Message {
-            runs: self.runs,
-            head: *self.head?,
-        })
+    /// Returns how far the values that this message carries reach in each log.
+    pub(crate) fn carried(&self) -> Vector {
+        let mut carried = Vector::default();
+        for run in &self.runs {
+            carried.raise(run.origin, run.upto);
+        }
+        carried
     }
 
     /// Returns the highest value number that the sender holds of an origin, if this message reveals it.
     pub(crate) fn log_end(&self, origin: Origin) -> Option<u64> {
         match self.runs.iter().find(|run| run.origin == origin) {
             Some(run) => Some(run.log_end),
-            None => Some(self.head.as_ref()?.have.get(origin)).filter(|&end| end > 0),
+            None => Some(self.sync.as_ref()?.holds.as_ref()?.get(origin)),
         }
-    }
-
-    /// Returns messages without a header, which carry the values that the selected origins have added since `version`.
-    pub(crate) fn bypassing(
-        logs: &Logs<T>,
-        version: u64,
-        is_selected: impl Fn(Origin) -> bool,
-    ) -> Vec<Self> {
-        let starts = logs
-            .changed_since(version)
-            .filter(|&origin| is_selected(origin))
-            .map(|origin| (origin, logs.highest_value_number_at(origin, version)));
-        Self::carrying(logs, starts)
-    }
-
-    /// Returns messages without a header, which carry the values of each origin in `starts` after the given number.
-    pub(crate) fn carrying(
-        logs: &Logs<T>,
-        starts: impl Iterator<Item = (Origin, u64)>,
-    ) -> Vec<Self> {
-        let mut messages: Vec<Self> = Vec::new();
-        let mut capacity = 0;
-        for (origin, mut after) in starts {
-            while let Some(run) = logs.read_run(origin, after, MAX_VALUES) {
-                after = run.upto;
-                match messages.last_mut() {
-                    Some(message) if run.values.len() <= capacity => {
-                        capacity -= run.values.len();
-                        message.runs.push(run);
-                    }
-                    _ => {
-                        capacity = MAX_VALUES - run.values.len();
-                        messages.push(Self::of(vec![run]));
-                    }
-                }
-            }
-        }
-        messages
     }
 }

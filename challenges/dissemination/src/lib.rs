@@ -49,30 +49,31 @@
 //!
 //! Read the source in three parts. You can stop after any of them.
 //!
-//! 1. **The guarantee.** Each origin numbers its values (`logs`), and every few seconds each node
-//!    compares its logs with those of another node (`anti_entropy`). This one rule guarantees
-//!    delivery, but it is slow.
-//! 2. **The fast path** (`star`). Each node sends its values to the *hub*, which forwards them to
-//!    all nodes in batches called *rounds*.
+//! 1. **The fast path.** Each origin numbers its values (`logs`) and sends them to the *hub*, which
+//!    forwards them to all nodes in batches called *rounds* (`star`). Nothing is sent twice.
+//! 2. **The repairs** (`repair`). A node that misses something compares its logs with the hub's. If
+//!    the hub does not answer in time (`rtt`), the node compares them with its peers' until it does.
 //! 3. **Variants of the fast path**, which you can skip. `scale` runs only in clusters of more than
 //!    64 nodes, and `direct` only if [`Windows::direct`] asks for delivery in one hop.
 //!
-//! `replica` runs anti-entropy beside one fast path, and `gossip` is the wire format of both.
+//! `replica` runs the repairs beside one fast path, and `gossip` is the wire format of both.
 //! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
 //!
-//! The crate's `README.md` explains the design. "The lesson" in these modules is
-//! `challenges/broadcast/FAILOVER.md`, which builds restarts and failover in one file. Read it
-//! first.
+//! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the same
+//! algorithm in one file. Read it first.
 
-mod anti_entropy;
 mod direct;
 mod gossip;
+mod layout;
 mod logs;
 mod protocol;
 mod reassembly;
+mod repair;
 mod replica;
+mod rtt;
 mod scale;
 mod star;
+mod state;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -94,7 +95,7 @@ use replica::Replica;
 /// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
     cx: Context,
-    state: RefCell<Replica<T>>,
+    replica: RefCell<Replica<T>>,
     state_changed: Notify,
 }
 
@@ -107,10 +108,10 @@ impl<T: Item> Dissemination<T> {
             node: me,
             incarnation: cx.rng().random(),
         };
-        let state = Replica::new(origin, nodes.len(), windows, Instant::now());
+        let replica = Replica::new(origin, nodes.len(), windows, Instant::now());
         Self {
             cx: cx.clone(),
-            state: RefCell::new(state),
+            replica: RefCell::new(replica),
             state_changed: Notify::new(),
         }
     }
@@ -119,7 +120,7 @@ impl<T: Item> Dissemination<T> {
     ///
     /// Returns immediately. The value is stored on this node only, and is lost if the node is killed before sending it.
     pub fn publish(&self, value: T) {
-        self.state.borrow_mut().publish(value, Instant::now());
+        self.replica.borrow_mut().publish(value, Instant::now());
         self.state_changed.notify_one();
     }
 
@@ -129,12 +130,12 @@ impl<T: Item> Dissemination<T> {
     ///
     /// The message is ignored if `sender` is not another node of the cluster.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
-        let mut state = self.state.borrow_mut();
+        let mut replica = self.replica.borrow_mut();
         let from = node_index(self.cx.nodes(), sender);
-        let Some(from) = from.filter(|&from| from != state.origin.node) else {
+        let Some(from) = from.filter(|&from| from != replica.origin.node) else {
             return Vec::new();
         };
-        let new_values = state.receive(from, gossip, Instant::now());
+        let new_values = replica.receive(from, gossip, Instant::now());
         self.state_changed.notify_one();
         new_values
     }
@@ -142,11 +143,11 @@ impl<T: Item> Dissemination<T> {
     /// Sends messages when they are due. Call this from the node's `background` method. It never returns.
     pub async fn run(&self, cx: &Context) {
         loop {
-            let outgoing = self.state.borrow_mut().poll(Instant::now());
+            let outgoing = self.replica.borrow_mut().poll(Instant::now());
             for (peer, gossip) in outgoing {
                 cx.send(&cx.nodes()[peer], &gossip);
             }
-            let deadline = self.state.borrow().next_deadline();
+            let deadline = self.replica.borrow().next_deadline();
             tokio::select! {
                 biased;
                 () = self.state_changed.notified() => {}
@@ -158,12 +159,12 @@ impl<T: Item> Dissemination<T> {
     /// Returns this node's origin, which identifies it as the publisher of its values. The node gets a new origin when
     /// it restarts.
     pub fn origin(&self) -> Origin {
-        self.state.borrow().origin
+        self.replica.borrow().origin
     }
 
     /// Returns how much of every origin's log this node holds.
     pub fn vector(&self) -> Vector {
-        self.state.borrow().logs.vector()
+        self.replica.borrow().state.logs.vector()
     }
 }
 

@@ -1,62 +1,35 @@
-//! The interface between a node and its topology, and the simplest topology: a single star.
+//! The interface of a fast path: a single star, direct mode, or groups.
 
 use tokio::time::Instant;
 
-use crate::gossip::Gossip;
-use crate::logs::{Item, Logs, Origin};
-use crate::star::Star;
+use crate::gossip::Batch;
+use crate::logs::{Item, Vector};
+use crate::star::Sample;
+use crate::state::State;
 
-/// A state machine that replicates a node's logs. Nodes are identified by their index in the cluster's node list.
+/// A state machine that decides when a node sends its values, and to whom, as long as nothing goes wrong.
 pub(crate) trait Protocol<T: Item> {
-    /// Reports that the logs have values that this protocol has not brought, such as one that this node has published.
-    fn on_new_values(&mut self, logs: &Logs<T>, now: Instant);
+    /// Reports that the logs may have values that this protocol has not brought: published or repaired ones.
+    fn on_new_values(&mut self, state: &State<T>, now: Instant);
 
-    /// Handles a message, adds its values to `logs`, and returns those that are new.
-    fn on_gossip(
-        &mut self,
-        from: usize,
-        gossip: Gossip<T>,
-        logs: &mut Logs<T>,
-        now: Instant,
-    ) -> Vec<(Origin, T)>;
+    /// Handles a message of this protocol, whose values are already in the logs.
+    fn on_arrival(&mut self, arrival: &Arrival, state: &State<T>, now: Instant);
 
-    /// Does everything that is due, and returns the outgoing messages with their receivers.
-    fn poll_gossip(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)>;
+    /// Sends the messages that are due.
+    fn poll(&mut self, state: &mut State<T>, now: Instant);
 
     /// Returns when to poll next if no event occurs, or `None` if the node is idle.
-    fn next_poll_at(&self, logs: &Logs<T>) -> Option<Instant>;
+    fn next_deadline(&self, state: &State<T>) -> Option<Instant>;
 }
 
-impl<T: Item> Protocol<T> for Star<T> {
-    fn on_new_values(&mut self, logs: &Logs<T>, now: Instant) {
-        self.forward(None, logs, now);
-    }
-
-    fn on_gossip(
-        &mut self,
-        from: usize,
-        gossip: Gossip<T>,
-        logs: &mut Logs<T>,
-        now: Instant,
-    ) -> Vec<(Origin, T)> {
-        let Some(message) = gossip.into_message() else {
-            return Vec::new();
-        };
-        let arrival = self.receive(from, message, logs, now);
-        if !arrival.values.is_empty() {
-            self.forward(arrival.due_in, logs, now);
-        }
-        arrival.values
-    }
-
-    fn poll_gossip(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)> {
-        self.poll(logs, now)
-            .into_iter()
-            .map(|(peer, message)| (peer, message.into()))
-            .collect()
-    }
-
-    fn next_poll_at(&self, logs: &Logs<T>) -> Option<Instant> {
-        self.next_deadline(logs)
-    }
+/// A message that has arrived on the fast path.
+pub(crate) struct Arrival<'a> {
+    pub(crate) from: usize,
+    /// The header of a neighbor's batch, or `None` if the message has bypassed the star.
+    pub(crate) head: Option<&'a Batch>,
+    /// How far the message's values reach in each log.
+    pub(crate) carried: Vector,
+    pub(crate) has_new_values: bool,
+    /// The round trip that the message completes, unless it was late.
+    pub(crate) sample: Option<Sample>,
 }

@@ -9,43 +9,49 @@ pub(crate) const MARGIN: Duration = Duration::from_millis(8);
 
 /// How late a process on a busy machine may run. No reply counts as overdue before it is this late.
 ///
-/// With less, a busy machine causes needless probes. With more, failover is slower.
+/// With less, a busy machine makes leaves turn to their peers. With more, they do so later in a fault.
 pub(crate) const SLACK: Duration = Duration::from_millis(150);
+
+/// How far unsteady round trips can raise that limit on a fast network.
+///
+/// With less, random latencies look like faults. With more, a hub that is seconds late can look healthy.
+pub(crate) const MAX_ALLOWANCE: Duration = Duration::from_secs(1);
+
+/// How long to wait for a reply, at least, until some round trips have been measured.
+///
+/// With less, the nodes of a busy machine all ping each other when they start. With more, a fault that begins with
+/// the cluster is noticed later.
+pub(crate) const INITIAL_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// How long a node may take to hear from its hub when a whole cluster starts. The hub allows twice as long for the reply.
 ///
-/// With less, a busy cluster sends needless hellos. With more, a restarted node stays empty for longer.
+/// With less, a busy cluster sends needless requests. With more, a restarted node stays empty for longer.
 pub(crate) const STARTUP: Duration = Duration::from_millis(600);
 
-/// How long to wait for a reply if no round trip has been measured yet. It allows for 1 s per hop.
-pub(crate) const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The longest time that a node may delay an acknowledgement on a busy link.
+/// The time between the exchanges of a stranded node while new values keep coming. A value waits for up to two of them.
 ///
-/// With less, leaves that publish little send more standalone acknowledgements. With more, the hub notices a dead leaf
-/// later.
-pub(crate) const MAX_ACK_DELAY: Duration = Duration::from_millis(2500);
+/// With less, a partition of 25 nodes can cost more than 4 msgs/op. With more, values can take more than 2 s.
+pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(350);
 
-/// The shortest interval between the probes of a suspect.
+/// How long a stranded node keeps that pace after its last new value. It must cover the time in which the value spreads.
+pub(crate) const ACTIVE: Duration = Duration::from_secs(1);
+
+/// The shortest interval between the retries of a silent neighbor.
 ///
-/// With less, a partition costs more messages. With more, the nodes notice its end later.
+/// With less, a partition costs more messages. With more, an idle cluster notices its end later.
 const MIN_RETRY: Duration = Duration::from_millis(800);
 
-/// The longest interval between the probes of a suspect, which bounds the recovery from a long outage.
+/// The longest interval between those retries, which bounds the recovery from a long outage.
 const MAX_RETRY: Duration = Duration::from_secs(10);
 
 /// The longest round interval that counts as short. A value that misses a short round loses so little time that no
 /// message is spent to prevent it.
 pub(crate) const SHORT_ROUND: Duration = Duration::from_millis(100);
 
-/// The longest time that repaired values wait for a round. The repairs after a partition arrive one by one, and they
-/// should share a round even on a busy machine.
-pub(crate) const REPAIR_DELAY: Duration = SLACK.saturating_mul(2);
-
 /// The mean time between two offers in a small cluster, counting those of all nodes.
 ///
-/// With less, offers are a large part of a small cluster's messages. With more, a value that the fast path has missed stays
-/// missing for longer.
+/// With less, offers are a large part of a small cluster's messages. With more, a value whose loss no node has noticed
+/// stays missing for longer.
 pub(crate) const OFFER_SPACING: Duration = Duration::from_secs(1);
 
 /// The longest time between the offers of one node.
@@ -58,8 +64,8 @@ pub(crate) const MAX_OFFER_INTERVAL: Duration = Duration::from_secs(16);
 /// With less, a slow network causes needless repairs. With more, every repair takes longer.
 pub(crate) const TRANSIT: Duration = Duration::from_secs(1);
 
-/// Returns how long to wait before retrying a peer that has been silent for `silence`. A short outage is thus noticed
-/// soon after it ends, and a dead peer costs few messages.
+/// Returns how long to wait before the next attempt, when nothing has happened for `silence`. A short outage is thus
+/// noticed soon after it ends, and a long one costs few messages.
 pub(crate) fn backoff(silence: Duration) -> Duration {
     (silence / 20).clamp(MIN_RETRY, MAX_RETRY)
 }

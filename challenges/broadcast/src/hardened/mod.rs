@@ -1,7 +1,7 @@
 //! The hardened solution to the broadcast challenge. Unlike the one-file solution, it recovers from node failures.
 //!
 //! One node, the *hub*, periodically relays batches of broadcast values to all other nodes. Acknowledgements are
-//! piggybacked on the batches, and another node takes over if the hub fails.
+//! piggybacked on the batches, and a node that the hub does not serve in time exchanges values with its peers.
 //!
 //! This protocol lives in the [`dissemination`] crate, because other challenges need it too. This module stores the
 //! values and replies to clients. `FAILOVER.md` builds the same ideas in one file, and ends with a map of that crate.

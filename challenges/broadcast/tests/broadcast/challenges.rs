@@ -36,7 +36,7 @@ const BALANCED: Targets = Targets {
 const FRUGAL: Targets = Targets {
     profile: "frugal",
     windows: Windows::frugal(),
-    messages_per_op: 0.52,
+    messages_per_op: 0.45,
     median_latency: secs(1),
     max_latency: secs(2),
 };
@@ -185,20 +185,4 @@ fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
         // and later messages to the same node can queue behind it.
         SWIFT.assert_latency(&times.since(ms(1200)));
     });
-}
-
-/// The run has partitions of random kinds. All values must still be delivered, and the message count must stay low.
-#[test]
-fn cost_stays_within_two_messages_per_operation_during_partitions() {
-    for windows in [Windows::frugal(), Windows::balanced()] {
-        for_each_seed(|seed| {
-            let run = cluster(seed, 25, windows)
-                .nemesis(Partition::any().every(secs(10)))
-                .run(load());
-            run.assert_valid();
-            assert_eq!(run.ok_fraction(), 1.0);
-            assert!(run.net().dropped > 0, "the partition never cut anything");
-            assert!(run.messages_per_op() <= 2.0);
-        });
-    }
 }

@@ -144,10 +144,12 @@ struct Body {
     news: Vec<LogSegment>,
 }
 
-/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them in the log.
+/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them in the log. In JSON,
+/// the fields are the elements of an array.
 #[derive(Deserialize)]
 struct LogSegment {
-    origin: (usize, u32),
+    node: usize,
+    incarnation: u32,
     after: u64,
     items: Vec<i64>,
 }
@@ -185,7 +187,7 @@ impl Replay {
     }
 
     fn record_segment(&mut self, node: EndpointId, segment: LogSegment, arrived_at: Duration) {
-        let key = (node, segment.origin);
+        let key = (node, (segment.node, segment.incarnation));
         let prefix_len = self.prefix_len.entry(key).or_default();
         if segment.after > *prefix_len {
             let out_of_order = self.out_of_order.entry(key).or_default();

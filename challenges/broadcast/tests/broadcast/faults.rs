@@ -1,7 +1,7 @@
 //! Tests that the broadcast solution survives faults and recovers quickly. No acknowledged value may be lost, except in
 //! the test that kills a node.
 //!
-//! The nodes form a star: one node (the *hub*, initially `n0`) relays the values of the other nodes (the *leaves*). The
+//! The nodes form a star: one node (the *hub*, `n0`) relays the values of the other nodes (the *leaves*). The
 //! hub sends these values in batches, once per *round*. The length of a round depends on the batching windows
 //! (`Windows`).
 
@@ -23,23 +23,24 @@ const PARTITION_KINDS: [PartitionKind; 5] = [
     PartitionKind::OneWay,
 ];
 
+/// `frugal` may add its longer round.
 #[test]
 fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
-    for windows in [Windows::frugal(), Windows::balanced()] {
+    for (windows, limit) in [(Windows::frugal(), secs(3)), (Windows::balanced(), secs(2))] {
         for kind in PARTITION_KINDS {
             for_seeds(2, |seed| {
                 // The run ends two frugal rounds after the nodes must have caught up.
                 let run = cluster(seed, 25, windows)
                     .nemesis(Partition::of([kind]).between(secs(4), secs(12)))
                     .record_all_messages()
-                    .run(load().time_limit(secs(17)));
+                    .run(load().time_limit(secs(15) + limit));
                 run.assert_valid();
                 let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));
-                assert!(catch_up_time < secs(2), "{kind:?}: {catch_up_time:?}");
+                assert!(catch_up_time < limit, "{kind:?}: {catch_up_time:?}");
                 // After catching up, the cluster delivers as fast as before the partition. The bound is one round, plus
                 // two hops of 100 ms, plus a margin of 15 ms.
-                let max_latency = times.since(secs(14)).max();
+                let max_latency = times.since(secs(12) + limit).max();
                 assert!(
                     max_latency < windows.round + ms(215),
                     "{kind:?}: {max_latency:?}"
@@ -70,7 +71,7 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
     }
 }
 
-/// During a partition, each side chooses its own hub instead of waiting for the partition to heal.
+/// During a partition, the side without the hub does not wait for the partition to heal.
 #[test]
 fn each_side_of_a_partition_delivers_its_own_values() {
     const LEFT_SIDE_SIZE: usize = 12;
@@ -87,12 +88,11 @@ fn each_side_of_a_partition_delivers_its_own_values() {
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        // The partition lasts from 4 s to 16 s. Each side gets 5 s to detect the partition, and each value gets 2 s to
-        // spread.
+        // The partition lasts from 4 s to 16 s. Each value gets 2 s to spread.
         let values = acknowledged_values(&run, 25);
         let values_during_fault = values
             .iter()
-            .filter(|value| value.acked_at > secs(9) && value.acked_at < secs(13));
+            .filter(|value| value.acked_at > secs(4) && value.acked_at < secs(13));
         let reads = reads(&run, 25);
         for value in values_during_fault {
             let mut reads_on_same_side = reads.iter().filter(|read| {
@@ -126,7 +126,7 @@ fn cluster_tolerates_lost_duplicated_and_reordered_messages() {
 }
 
 #[test]
-fn paused_hub_is_replaced_and_catches_up() {
+fn values_bypass_a_paused_hub_which_then_catches_up() {
     for_each_seed(|seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))
@@ -138,7 +138,7 @@ fn paused_hub_is_replaced_and_catches_up() {
         let values = acknowledged_values(&run, 25);
         let values_during_fault = values
             .iter()
-            .filter(|value| value.node > 0 && value.acked_at > secs(7) && value.acked_at < secs(9));
+            .filter(|value| value.node > 0 && value.acked_at > secs(4) && value.acked_at < secs(9));
         let reads = reads(&run, 25);
         for value in values_during_fault {
             let mut reads_on_other_nodes = reads.iter().filter(|read| read.node > 0);

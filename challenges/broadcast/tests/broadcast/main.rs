@@ -17,3 +17,4 @@ mod recovery;
 mod simple;
 mod steps;
 mod swarm;
+mod under_faults;

@@ -1,4 +1,4 @@
-//! A node's replica of every log. Both anti-entropy and the star (as its layer 1a) build on it.
+//! A node's replica of every log. Both the star and the repairs build on it.
 //!
 //! Each publishing node, or *origin*, numbers its values from 1, and these values form its *log*. Every node holds a
 //! prefix of every log, so it can pass any value on, and one number per origin says exactly what it has.
@@ -16,6 +16,9 @@ pub use vector::{Origin, Vector};
 /// The maximum number of out-of-order runs that are buffered per origin. Excess runs are dropped, and must be requested
 /// again.
 const MAX_OUT_OF_ORDER_RUNS: usize = 64;
+
+/// The maximum number of values per message.
+pub(crate) const MAX_VALUES: usize = 1024;
 
 /// The logs of all origins.
 ///
@@ -101,11 +104,39 @@ impl<T: Item> Logs<T> {
             .map_or(0, |last| log.values[last].number)
     }
 
-    /// Returns the origins whose logs have changed since `version`. The most recently changed log comes last.
-    pub(crate) fn changed_since(&self, version: u64) -> impl Iterator<Item = Origin> {
+    /// Returns each origin whose log has changed since `version`, with the value number after which the change begins.
+    /// The most recently changed log comes last.
+    pub(crate) fn starts_since(&self, version: u64) -> impl Iterator<Item = (Origin, u64)> {
         self.by_last_change
             .range(version + 1..)
-            .map(|(_, &origin)| origin)
+            .map(move |(_, &origin)| (origin, self.highest_value_number_at(origin, version)))
+    }
+
+    /// Returns the values of each origin in `starts` after the given number, as far as they fit into one message.
+    pub(crate) fn read_runs(&self, starts: impl IntoIterator<Item = (Origin, u64)>) -> Vec<Run<T>> {
+        let mut capacity = MAX_VALUES;
+        starts
+            .into_iter()
+            .filter_map(|(origin, after)| {
+                let run = self.read_run(origin, after, capacity)?;
+                capacity -= run.values.len();
+                Some(run)
+            })
+            .collect()
+    }
+
+    /// Like [`Logs::read_runs`], but returns the runs of as many messages as it takes.
+    pub(crate) fn read_all_runs(
+        &self,
+        starts: impl IntoIterator<Item = (Origin, u64)>,
+    ) -> Vec<Vec<Run<T>>> {
+        let mut starts = BTreeMap::from_iter(starts);
+        std::iter::from_fn(|| {
+            let runs = self.read_runs(starts.clone());
+            starts.extend(runs.iter().map(|run| (run.origin, run.upto)));
+            (!runs.is_empty()).then_some(runs)
+        })
+        .collect()
     }
 
     /// Returns up to `limit` values from the origin's log, starting after value number `after`. Returns `None` if the log

@@ -45,60 +45,71 @@ impl<T> Run<T> {
     }
 }
 
-/// The JSON representation of a run.
+/// The JSON representation of a run: `[node, incarnation, after, values]`. Most runs have one or two values, so the names
+/// of fields would be most of their size.
 #[derive(Serialize, Deserialize)]
-struct WireRun<T> {
-    origin: Origin,
-    after: u64,
-    #[serde(rename = "items")]
-    values: Vec<T>,
+struct WireRun<T>(
+    usize,
+    u32,
+    u64,
+    Vec<T>,
+    #[serde(default, skip_serializing_if = "Extent::is_implied")] Extent,
+);
+
+/// The fifth element of a run that has gaps, or that was cut to fit into a message.
+#[derive(Default, Serialize, Deserialize)]
+struct Extent {
     /// The pair (sequence numbers of the values, last sequence number that the run covers). This is `None` if the run
     /// has no gaps, because the numbers then simply count up from `after + 1`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     numbers: Option<(Vec<u64>, u64)>,
     /// The end of the sender's log, or `None` if the run reaches it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     log_end: Option<u64>,
+}
+
+impl Extent {
+    fn is_implied(&self) -> bool {
+        self.numbers.is_none() && self.log_end.is_none()
+    }
 }
 
 impl<T: Serialize> Serialize for Run<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let numbers = || self.values.iter().map(|(number, _)| *number).collect();
-        WireRun {
-            origin: self.origin,
-            after: self.after,
-            values: self.values.iter().map(|(_, value)| value).collect(),
+        let extent = Extent {
             numbers: self.has_gaps().then(|| (numbers(), self.upto)),
             log_end: (self.log_end > self.upto).then_some(self.log_end),
-        }
-        .serialize(serializer)
+        };
+        let values = self.values.iter().map(|(_, value)| value).collect();
+        let Origin { node, incarnation } = self.origin;
+        WireRun(node, incarnation, self.after, values, extent).serialize(serializer)
     }
 }
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Run<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let run = WireRun::<T>::deserialize(deserializer)?;
-        let count = run.values.len() as u64;
-        let gapless_upto = run
-            .after
-            .checked_add(count)
+        let WireRun::<T>(node, incarnation, after, values, extent) =
+            WireRun::deserialize(deserializer)?;
+        let gapless_upto = after
+            .checked_add(values.len() as u64)
             .ok_or_else(|| D::Error::custom("the end of a run is out of range"))?;
-        let (numbers, upto) = run
+        let (numbers, upto) = extent
             .numbers
-            .unwrap_or_else(|| ((run.after + 1..=gapless_upto).collect(), gapless_upto));
+            .unwrap_or_else(|| ((after..gapless_upto).map(|n| n + 1).collect(), gapless_upto));
         let is_ascending = numbers.is_sorted_by(|a, b| a < b);
-        let is_in_range = numbers.iter().all(|n| (run.after + 1..=upto).contains(n));
-        if !is_ascending || !is_in_range || numbers.len() != run.values.len() || upto < run.after {
+        let is_in_range = numbers.iter().all(|&n| after < n && n <= upto);
+        if !is_ascending || !is_in_range || numbers.len() != values.len() || upto < after {
             return Err(D::Error::custom(
                 "the numbers of a run do not fit its values",
             ));
         }
         Ok(Self {
-            origin: run.origin,
-            after: run.after,
+            origin: Origin { node, incarnation },
+            after,
             upto,
-            values: numbers.into_iter().zip(run.values).collect(),
-            log_end: run.log_end.unwrap_or(upto).max(upto),
+            values: numbers.into_iter().zip(values).collect(),
+            log_end: extent.log_end.unwrap_or(upto).max(upto),
         })
     }
 }

@@ -92,11 +92,11 @@ fn version_identifies_an_earlier_state() {
         assert_eq!(logs.highest_value_number_at(ORIGIN, version as u64), upto);
     }
     assert_eq!(
-        Vec::from_iter(logs.changed_since(0)),
+        Vec::from_iter(logs.starts_since(0).map(|(origin, _)| origin)),
         [OTHER_ORIGIN, ORIGIN]
     );
-    assert_eq!(Vec::from_iter(logs.changed_since(3)), [ORIGIN]);
-    assert_eq!(logs.changed_since(4).count(), 0);
+    assert_eq!(Vec::from_iter(logs.starts_since(3)), [(ORIGIN, 2)]);
+    assert_eq!(logs.starts_since(4).count(), 0);
 }
 
 /// A run's JSON has a `numbers` field only if the run skips a value number. That field is a pair: the list of value
@@ -105,20 +105,14 @@ fn version_identifies_an_earlier_state() {
 fn json_of_a_run_lists_value_numbers_only_if_there_are_gaps() {
     let contiguous = logs_with([5_i64, 6, 7]).read_run(ORIGIN, 0, 2).unwrap();
     let json = serde_json::to_string(&contiguous).unwrap();
-    assert_eq!(
-        json,
-        r#"{"origin":[1,9],"after":0,"items":[5,6],"log_end":3}"#
-    );
+    assert_eq!(json, r#"[1,9,0,[5,6],{"log_end":3}]"#);
     assert_eq!(serde_json::from_str::<Run<i64>>(&json).unwrap(), contiguous);
     // Item 2 supersedes value 1, so this run skips number 1.
     let sparse = logs_with([KeyedValue(vec![1]), KeyedValue(vec![1])])
         .read_run(ORIGIN, 0, 9)
         .unwrap();
     let json = serde_json::to_string(&sparse).unwrap();
-    assert_eq!(
-        json,
-        r#"{"origin":[1,9],"after":0,"items":[[1]],"numbers":[[2],2]}"#
-    );
+    assert_eq!(json, r#"[1,9,0,[[1]],{"numbers":[[2],2]}]"#);
     assert_eq!(
         serde_json::from_str::<Run<KeyedValue>>(&json).unwrap(),
         sparse
@@ -128,7 +122,7 @@ fn json_of_a_run_lists_value_numbers_only_if_there_are_gaps() {
 #[test]
 fn run_with_invalid_value_numbers_is_rejected() {
     for numbers in ["[[1,2],2]", "[[0],2]", "[[3],2]", "[[2],1]"] {
-        let json = format!(r#"{{"origin":[1,9],"after":0,"items":[7],"numbers":{numbers}}}"#);
+        let json = format!(r#"[1,9,0,[7],{{"numbers":{numbers}}}]"#);
         assert!(serde_json::from_str::<Run<i64>>(&json).is_err(), "{json}");
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::star::message::Schedule;
+use crate::gossip::Schedule;
 use crate::timing::MARGIN;
 
 /// The times of the exchanges, which are those of the root's rounds to the other hubs.

@@ -1,4 +1,4 @@
-//! Layer 3a: when a hub sends its rounds.
+//! When a hub sends its rounds.
 //!
 //! A *round* is one message from the hub to each leaf. Rounds are at least one interval apart, so an idle hub sends
 //! a value on at once, and a busy hub keeps a fixed schedule. The hub announces that schedule, and its leaves
@@ -11,8 +11,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::message::Schedule;
+use super::Sample;
+use crate::gossip::Schedule;
 use crate::timing::{MARGIN, SHORT_ROUND, STARTUP, to_ms};
+
+/// The time constant with which the announced jitter decays. With less, a busy machine causes more extra rounds. With
+/// more, leaves send early for longer after one late message.
+const JITTER_LIFETIME: Duration = Duration::from_secs(6);
 
 /// The schedule of a hub.
 pub(crate) struct Rounds {
@@ -49,19 +54,19 @@ impl Rounds {
             .unwrap_or(self.next_at)
     }
 
-    /// Records that a round departs. Returns whether it is an extra round, which leaves the announced schedule as it is.
-    pub(crate) fn depart(&mut self, now: Instant) -> bool {
+    /// Records that a round departs. An extra round leaves the announced schedule as it is.
+    pub(crate) fn depart(&mut self, now: Instant) {
         self.overdue_at = None;
         if now < self.next_at {
-            return true;
+            return;
         }
         self.warm_up.take_if(|warm_up| warm_up.ends_with_round(now));
         let divisor = if self.warm_up.is_some() { 2 } else { 1 };
-        self.last_at = Some(now);
         self.next_at = now + self.interval / divisor;
-        // The jitter halves in about ten rounds, because the delays of a busy machine recur.
-        self.jitter -= self.jitter / 16;
-        false
+        // The delays of a busy machine recur, so the jitter fades slowly.
+        let elapsed = now - self.last_at.replace(now).unwrap_or(now);
+        let faded = elapsed.div_duration_f64(JITTER_LIFETIME).min(1.0);
+        self.jitter = self.jitter.mul_f64(1.0 - faded);
     }
 
     /// Moves the next scheduled round to a time that depends on the last one.
@@ -82,13 +87,13 @@ impl Rounds {
         self.overdue_at = Some(self.overdue_at.map_or(overdue_at, |at| at.min(overdue_at)));
     }
 
-    /// Records a round trip to a leaf. `usual` is the shortest recent one on the same link.
-    pub(crate) fn record_rtt(&mut self, sample: Duration, usual: Duration) {
+    /// Records a round trip to a leaf.
+    pub(crate) fn record_rtt(&mut self, sample: Sample) {
         if let Some(warm_up) = &mut self.warm_up {
-            warm_up.samples.push(sample);
+            warm_up.samples.push(sample.rtt);
         }
         if self.interval > SHORT_ROUND {
-            self.jitter = self.jitter.max(sample.abs_diff(usual)).min(self.interval);
+            self.jitter = self.jitter.max(sample.deviation).min(self.interval);
         }
     }
 

@@ -1,4 +1,4 @@
-//! Layer 3b: when a leaf sends its values to the hub.
+//! When a leaf sends its values to the hub.
 //!
 //! A value that reaches the hub early waits there for the next round. It might as well wait at its origin, where later
 //! values can share its message. A leaf therefore sends as late as it safely can, which adds no latency.
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::message::Schedule;
+use crate::gossip::Schedule;
 use crate::timing::{MARGIN, SHORT_ROUND};
 
 /// The resolution of the times in a message, and of timers.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::*;
-use crate::star::delta::MAX_VALUES;
+use crate::logs::MAX_VALUES;
 
 /// A write, which supersedes its origin's earlier write to the same register.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -75,7 +75,7 @@ fn each_further_message_of_values_takes_one_round_trip() {
         cluster.write_random_registers(1, 10 * MAX_VALUES, register_count);
         cluster.run_for(secs(20));
         cluster.restart(node);
-        let message_count = cluster.nodes[1].logs.value_count() / MAX_VALUES;
+        let message_count = cluster.nodes[1].state.logs.value_count() / MAX_VALUES;
         // The first message arrives within 1.5 s, which is well within the bound for a restart.
         cluster.run_for(ms(1500) + 2 * HOP * message_count as u32);
         assert!(
@@ -86,7 +86,7 @@ fn each_further_message_of_values_takes_one_round_trip() {
 }
 
 #[test]
-fn offers_that_queue_up_during_a_pause_cause_one_repair() {
+fn offers_that_queue_up_during_a_pause_cause_no_further_repairs() {
     let mut cluster = Cluster::<i64>::new(5, WINDOWS, 0);
     cluster.restart_and_disconnect(&[], &[4]);
     for value in 0..20_000 {
@@ -94,8 +94,11 @@ fn offers_that_queue_up_during_a_pause_cause_one_repair() {
     }
     cluster.run_for(secs(30));
     for from in (0..4).cycle().take(12) {
-        let offer = Step::Offer(cluster.nodes[from].logs.vector());
-        cluster.nodes[4].receive(from, offer.into(), cluster.now);
+        let offer = Gossip::of(Vec::new()).with_sync(SyncHeader {
+            holds: Some(cluster.nodes[from].state.logs.vector()),
+            ..SyncHeader::default()
+        });
+        cluster.nodes[4].receive(from, offer, cluster.now);
         cluster.poll_at[4] = Some(cluster.now);
     }
     // Reconnect the node just before its requests are due, or the fast path would send the values first.
@@ -104,8 +107,9 @@ fn offers_that_queue_up_during_a_pause_cause_one_repair() {
     cluster.sent_value_count = 0;
     cluster.run_for(secs(20));
     assert!(cluster.has_converged());
+    // The hub and the node's partner may each send the whole backlog.
     assert!(
-        cluster.sent_value_count < 30_000,
+        cluster.sent_value_count < 50_000,
         "{}",
         cluster.sent_value_count
     );

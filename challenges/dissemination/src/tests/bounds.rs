@@ -8,7 +8,7 @@ use test_support::recovery::Bounds;
 use test_support::search::{self, Bound, Trial};
 
 use super::*;
-use crate::scale::MAX_STAR_SIZE;
+use crate::layout::MAX_STAR_SIZE;
 
 /// Broadcast's profiles, and the rounds of txn-rw-register. Those of g-set and pn-counter are close to `balanced`.
 const PROFILES: [Windows; 4] = [
@@ -25,17 +25,22 @@ const GROUPED: RangeInclusive<usize> = MAX_STAR_SIZE + 1..=100;
 /// The operations per second in challenge 3d. Half of them are writes.
 const OFFICIAL_RATE: f64 = 100.0;
 
-/// The bound after a partition of up to 30 s, or after restarts. It also covers the death of two hubs of busy groups, on
-/// each of which a successor may spend two probes of 2 s.
+/// The bound after a partition of up to 30 s, or after restarts, also while some nodes or a link are down.
 const RECOVERY: Bound = Bounds::ALWAYS_AVAILABLE.recovery;
 
-/// The bound after a longer partition, which adds a backoff of up to 10 s to [`RECOVERY`]. It also covers restarts while two
-/// nodes are down, each of which costs two probes of 2 s.
+/// The bound after a longer partition, which adds a backoff of up to 10 s to [`RECOVERY`].
 const HARD_RECOVERY: Bound = Bound::fast_and_slow(secs(30), secs(40));
 
-/// The bound after any nodes of a single star die. A writer gets past 62 nodes in seven attempts, each with two probes of
-/// 2 s. The hub that it finds may repeat that search, which makes 56 s.
-const MASS_FAILOVER: Bound = Bound::of(secs(90));
+/// The bound on delivery while any nodes of a single star are dead, or while a link to the hub is broken. The wait for the
+/// hub grows with the round, which is allowed for by [`fault_bound`].
+const DURING_FAULT: Duration = secs(2);
+
+/// The same in groups.
+const DURING_FAULT_IN_GROUPS: Duration = secs(5);
+
+fn fault_bound(windows: Windows) -> Duration {
+    DURING_FAULT + windows.round.saturating_sub(Windows::balanced().round)
+}
 
 /// Runs a scenario for each seed, profile and range of sizes, on a cluster that has been through the trial's start.
 fn search(
@@ -108,7 +113,7 @@ impl Cluster<i64> {
         (self.nodes.len() - 1).isqrt() + 1
     }
 
-    /// Returns any node, but often one of the hubs and successors at which faults matter most.
+    /// Returns any node, but often one of the hubs and first leaves, at which faults matter most.
     fn random_node(&mut self) -> usize {
         let node = self.rng.random_range(0..self.nodes.len());
         match self.rng.random_range(0..4) {
@@ -219,7 +224,7 @@ impl Cluster<i64> {
 #[test]
 fn recovery_from_a_partition() {
     search(12, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
-        // The second partition meets the roles that the first has left behind.
+        // The second partition meets whatever the first has left behind.
         for _ in 0..2 {
             let duration = ms(cluster.rng.random_range(0..=30_000));
             cluster.partition_for(trial, duration);
@@ -263,12 +268,7 @@ fn recovery_from_restarts() {
         if cluster.rng.random() {
             cluster.wait_for_cluster(restarted);
         }
-        let bound = if down.is_empty() {
-            RECOVERY
-        } else {
-            HARD_RECOVERY
-        };
-        cluster.assert_catches_up_within(trial, bound, &down);
+        cluster.assert_catches_up_within(trial, RECOVERY, &down);
     });
 }
 
@@ -285,7 +285,7 @@ fn recovery_from_restarts_with_a_broken_link() {
         }
         let link = [cluster.random_node(), cluster.random_node()];
         cluster.break_link(link);
-        cluster.assert_catches_up_within(trial, HARD_RECOVERY, &[]);
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
     });
 }
 
@@ -363,31 +363,40 @@ fn latency_after_the_root_and_another_hub_die() {
         // The group of the second hub publishes nothing, so it can only notice that the rounds have stopped.
         let silent = Vec::from_iter((down[1]..down[1] + cluster.group_size()).chain([0]));
         cluster.write_for(secs(4), 200, &silent);
-        cluster.assert_latency(trial, start, RECOVERY.at(cluster.hop), &down);
+        cluster.assert_latency(trial, start, DURING_FAULT_IN_GROUPS, &down);
     });
 }
 
 #[test]
-fn failover_past_many_dead_nodes() {
-    search(12, &PROFILES[..2], &[LARGE], |cluster, trial| {
-        let down = Vec::from_iter(0..cluster.rng.random_range(1..cluster.nodes.len() - 1));
+fn latency_while_the_hub_and_any_other_nodes_are_dead() {
+    search(12, &PROFILES, &[3..=7, LARGE], |cluster, trial| {
+        cluster.write_for(secs(2), write_count(trial, secs(2)), &[]);
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
+        let mut down = cluster.random_nodes();
+        down.push(0);
+        down.retain(|&node| node + 2 < cluster.nodes.len());
         cluster.restart_and_disconnect(&[], &down);
+        let start = cluster.now;
         cluster.write_for(Duration::ZERO, 1, &down);
-        cluster.assert_catches_up_within(trial, MASS_FAILOVER, &down);
+        cluster.write_for(secs(5), write_count(trial, secs(5)), &down);
+        let quiet = ms(cluster.rng.random_range(0..60_000));
+        cluster.run_for(quiet);
+        cluster.write_for(Duration::ZERO, 1, &down);
+        cluster.assert_latency(trial, start, fault_bound(cluster.windows), &down);
     });
 }
 
 #[test]
 fn latency_of_a_node_without_a_link_to_the_hub() {
-    search(6, &PROFILES[..2], &[3..=7, 8..=25], |cluster, trial| {
+    search(12, &PROFILES[..1], &[3..=7, 8..=25], |cluster, trial| {
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
         let node = cluster.random_node().max(1);
-        let round = cluster.windows.round;
         cluster.break_link([0, node]);
-        cluster.write(node);
-        cluster.write_for(secs(60), 30, &[]);
         let start = cluster.now;
-        cluster.write_for(secs(10), 30, &[]);
-        cluster.assert_latency(trial, start, 3 * round + 3 * cluster.hop + ms(20), &[]);
+        cluster.write_for(Duration::ZERO, 1, &[]);
+        cluster.write_for(secs(10), write_count(trial, secs(10)), &[]);
+        cluster.write_for(secs(60), 5, &[]);
+        cluster.assert_latency(trial, start, DURING_FAULT + secs(1), &[]);
     });
 }
 
@@ -405,52 +414,25 @@ fn latency_when_the_network_slows_down() {
     });
 }
 
-/// The hub's side keeps its rounds going until the end, so the next scheduled round may be far off.
-#[test]
-fn recovery_of_a_busy_star_does_not_wait_for_a_round() {
-    search(
-        12,
-        &[Windows::frugal()],
-        &[3..=7, 8..=25],
-        |cluster, trial| {
-            let node = cluster.random_node();
-            let duration = ms(cluster.rng.random_range(8000..16_000));
-            cluster.write_for(secs(3), 10, &[]);
-            cluster.partition(vec![node]);
-            cluster.write(node);
-            cluster.write_for(duration, 100, &[]);
-            cluster.partition(Vec::new());
-            // This leaves time for a retry and a repair, but not for a retry and a round.
-            let limit = Bound::of(secs(2)).plus_round_trips(2);
-            cluster.assert_catches_up_within(trial, limit, &[]);
-        },
-    );
-}
-
-/// The first round that reaches the restarted node was meant for its earlier incarnation.
+/// The hub's rounds reach the restarted node with numbers that it does not expect.
 #[test]
 fn restarted_leaf_of_a_busy_hub_does_not_wait_for_its_hello() {
-    search(
-        6,
-        &[Windows::balanced(), Windows::frugal()],
-        &[SMALL],
-        |cluster, trial| {
-            cluster.write_for(secs(1), 3, &[]);
-            cluster.run_for(secs(7));
-            let node = cluster.random_node().max(1);
-            cluster.restart(node);
-            cluster.write(0);
-            cluster.assert_catches_up_within(trial, Bound::of(3 * HOP), &[]);
-        },
-    );
+    search(6, &PROFILES[..2], &[SMALL], |cluster, trial| {
+        cluster.write_for(secs(1), 3, &[]);
+        cluster.run_for(secs(7));
+        let node = cluster.random_node().max(1);
+        cluster.restart(node);
+        cluster.write(0);
+        cluster.assert_catches_up_within(trial, Bound::of(4 * HOP), &[]);
+    });
 }
 
-/// Only node 2 reaches the idle node 3, and the root cannot ask node 2 itself.
+/// Only node 2 reaches the idle node 3, and the hub cannot reach node 2.
 #[test]
 fn value_reaches_the_end_of_a_chain() {
     search(6, &[Windows::balanced()], &[4..=4], |cluster, trial| {
         cluster.is_lost = Box::new(|_, from, to, _| from.abs_diff(to) > 1);
         cluster.write(2);
-        cluster.assert_catches_up_within(trial, HARD_RECOVERY, &[]);
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
     });
 }

@@ -79,7 +79,7 @@ fn lost_and_late_messages_are_repaired() {
         assert!(cluster.has_converged(), "seed {seed}");
         let count = cluster.published_at.len() as u64;
         for (node, received) in cluster.nodes.iter().zip(&cluster.received) {
-            let own_count = node.logs.highest_value_number(node.origin);
+            let own_count = node.state.logs.highest_value_number(node.origin);
             assert_eq!(received.len() as u64 + own_count, count);
         }
     }
@@ -87,20 +87,17 @@ fn lost_and_late_messages_are_repaired() {
 
 /// A dead node is simulated by dropping all messages to and from it.
 #[test]
-fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
+fn values_spread_while_the_root_and_other_hubs_are_dead() {
     for seed in seeds(2) {
         let mut cluster = cluster(seed);
-        // Take down the root (0), the next candidate for root (10), another hub (50), and that hub's successor (51).
+        // Take down the root (0), two other hubs (10 and 50), and a leaf of one of them (51).
         let is_down = |node| [0, 10, 50, 51].contains(&node);
         let killed_at = secs(4);
-        let reconnected_at = secs(16);
+        let reconnected_at = secs(18);
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
             (killed_at..reconnected_at).contains(&elapsed) && (is_down(from) || is_down(to))
         });
         cluster.publish_until(killed_at, |_| false);
-        // Allow five seconds for failover, because the group of node 50 fails over twice: first to node 51, which is
-        // also dead, and then to node 52.
-        cluster.publish_until(killed_at + secs(5), is_down);
         let measured_from = cluster.now;
         cluster.publish_until(secs(15), is_down);
         cluster.run_until(reconnected_at);
@@ -109,8 +106,11 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             // A dead node's last values may not have reached any other node, so check only the values that live nodes
             // published.
             for origin in live_nodes.iter().map(|&node| cluster.nodes[node].origin) {
-                let held_count = cluster.nodes[*node].logs.highest_value_number(origin);
-                let published_count = cluster.nodes[origin.node].logs.highest_value_number(origin);
+                let held_count = cluster.nodes[*node].state.logs.highest_value_number(origin);
+                let published_count = cluster.nodes[origin.node]
+                    .state
+                    .logs
+                    .highest_value_number(origin);
                 assert_eq!(
                     held_count, published_count,
                     "n{node} lacks values of n{}",
@@ -119,25 +119,14 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             }
         }
         let max_latency = cluster.max_latency_since(measured_from);
-        assert!(
-            max_latency <= WINDOWS.round + 3 * HOP + TIMING_MARGIN,
-            "{max_latency:?}"
-        );
-        // Node 20 has rank 2 and is the new root. Nodes 1 and 52 are the new hubs of their groups.
-        assert_eq!([1, 52].map(|node| cluster.hub_of(node, true)), [2, 2]);
-        assert_eq!([2, 53].map(|node| cluster.hub_of(node, false)), [1, 2]);
+        assert!(max_latency <= secs(4), "{max_latency:?}");
         cluster.run_until(reconnected_at + secs(2));
         assert!(
             cluster.has_converged(),
             "two seconds after the dead nodes reconnect"
         );
         cluster.run_until(secs(60));
-        assert!((0..NODE_COUNT).all(|node| cluster.hub_of(node, false) == 0));
-        assert!(
-            (0..NODE_COUNT)
-                .step_by(10)
-                .all(|node| cluster.hub_of(node, true) == 0)
-        );
+        assert!(cluster.stranded_nodes().is_empty());
         assert!(!cluster.run_until(secs(120)), "only offers follow");
     }
 }
@@ -185,8 +174,8 @@ fn partitioned_sides_deliver_their_values_and_converge_after_healing() {
             (0..NODE_COUNT).flat_map(|node| (0..node).map(move |other| (node, other)))
         {
             let origin = cluster.nodes[other].origin;
-            let [held, published] =
-                [node, other].map(|node| cluster.nodes[node].logs.highest_value_number(origin));
+            let [held, published] = [node, other]
+                .map(|node| cluster.nodes[node].state.logs.highest_value_number(origin));
             assert!(
                 is_left(node) != is_left(other) || held == published,
                 "n{node} lacks values of n{other}"

@@ -2,9 +2,9 @@
 
 mod backlog;
 mod bounds;
+mod faults;
 mod groups;
 mod restarts;
-mod shortcuts;
 mod silence;
 mod star;
 
@@ -20,7 +20,7 @@ use test_support::seeds::seeds;
 use tokio::time::Instant;
 
 use crate::Windows;
-use crate::gossip::{Gossip, Step};
+use crate::gossip::{Gossip, Sync as SyncHeader};
 use crate::logs::{Item, Origin};
 use crate::replica::Replica;
 use crate::timing::to_ms;
@@ -56,11 +56,12 @@ struct Cluster<T: Item> {
     sent_value_count: usize,
     /// The number of offers, which nodes send even in an idle cluster.
     offer_count: u64,
-    /// If false, the network drops every offer, which leaves only the fast path.
+    /// If false, the network drops every offer, which leaves only the repairs of faults that a node has noticed.
     has_anti_entropy: bool,
+    /// If false, the network drops every message of the repairs, which leaves only the fast path.
+    has_repairs: bool,
     /// The number of messages that each node has sent or received.
     message_counts_by_node: Vec<u64>,
-    named_hubs: BTreeMap<(usize, bool), usize>,
     /// When each node is polled next. As in the runtime, that happens only after an event or at the node's deadline.
     poll_at: Vec<Option<Instant>>,
     start: Instant,
@@ -70,6 +71,8 @@ struct Cluster<T: Item> {
     jitter: Duration,
     /// The one-way latency of a message.
     hop: Duration,
+    /// How much longer the messages of each node take.
+    delays: Vec<Duration>,
     rng: ChaCha8Rng,
 }
 
@@ -99,14 +102,15 @@ impl<T: Item + PartialEq> Cluster<T> {
             sent_value_count: 0,
             offer_count: 0,
             has_anti_entropy: true,
+            has_repairs: true,
             message_counts_by_node: vec![0; node_count],
-            named_hubs: BTreeMap::new(),
             poll_at: vec![Some(now); node_count],
             start: now,
             now,
             is_lost: Box::new(|_, _, _, _| false),
             jitter: Duration::ZERO,
             hop: HOP,
+            delays: vec![Duration::ZERO; node_count],
             rng: ChaCha8Rng::seed_from_u64(seed),
         }
     }
@@ -133,9 +137,10 @@ impl<T: Item + PartialEq> Cluster<T> {
         self.received_at[node].clear();
     }
 
-    /// Returns the hub that a node has named in its last message within its star, or between the groups.
-    fn hub_of(&self, node: usize, is_between_groups: bool) -> usize {
-        self.named_hubs[&(node, is_between_groups)]
+    fn stranded_nodes(&self) -> Vec<usize> {
+        (0..self.nodes.len())
+            .filter(|&node| self.nodes[node].state.is_stranded)
+            .collect()
     }
 
     /// Collects the messages that the nodes send now, and puts them on the network.
@@ -148,7 +153,10 @@ impl<T: Item + PartialEq> Cluster<T> {
     /// Puts the messages that one node sends now on the network.
     fn poll(&mut self, node: usize) {
         for (peer, gossip) in self.nodes[node].poll(self.now) {
-            if matches!(gossip.anti_entropy, Some(Step::Offer(_))) {
+            if gossip.sync.is_some() && !self.has_repairs {
+                continue;
+            }
+            if is_offer(&gossip) {
                 self.offer_count += 1;
                 if !self.has_anti_entropy {
                     continue;
@@ -163,17 +171,13 @@ impl<T: Item + PartialEq> Cluster<T> {
             );
             self.sent_value_count += value_count;
             self.message_counts_by_node[node] += 1;
-            if let Some(head) = &gossip.head {
-                self.named_hubs
-                    .insert((node, gossip.between.is_some()), head.hub);
-            }
             let elapsed = self.now - self.start;
             if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
                 continue;
             }
             let jitter = self.jitter.mul_f64(self.rng.random());
             let number = self.total_sent + self.offer_count;
-            let key = (self.now + self.hop + jitter, number);
+            let key = (self.now + self.hop + self.delays[node] + jitter, number);
             self.in_flight.insert(key, (node, peer, gossip));
         }
         self.poll_at[node] = self.nodes[node].next_deadline();
@@ -279,6 +283,13 @@ impl Cluster<i64> {
         });
         latencies.max().expect("a value arrived")
     }
+}
+
+fn is_offer<T>(gossip: &Gossip<T>) -> bool {
+    gossip
+        .sync
+        .as_ref()
+        .is_some_and(|sync| sync.holds.is_some() && sync.ask.is_none() && sync.answer.is_none())
 }
 
 const fn secs(count: u64) -> Duration {

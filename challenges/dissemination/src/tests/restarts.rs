@@ -1,7 +1,7 @@
 //! Tests restarts and dead links in an idle cluster, where no traffic reveals them.
 
 use super::*;
-use crate::anti_entropy;
+use crate::repair::offers;
 
 /// A point in time that is late enough for the cluster to have gone idle.
 const IDLE_AT: Duration = Duration::from_secs(10);
@@ -45,10 +45,7 @@ fn any_survivor_restores_all_restarted_nodes() {
             }
             let mut cluster = idle_cluster(5, windows);
             cluster.restart_and_disconnect(&restarted_nodes, &down_nodes);
-            // Allow extra time for each node that is down. A live node may choose such a node as its hub. The live node
-            // then tries the next hub only after two requests have gone unanswered.
-            let recovery_time_limit = secs(4) + secs(4) * down_nodes.len() as u32;
-            cluster.run_until(IDLE_AT + recovery_time_limit);
+            cluster.run_until(IDLE_AT + secs(4));
             let case = format!("{windows:?}: {restarted_nodes:?} restart, {down_nodes:?} are down");
             assert_eq!(
                 cluster.nodes_without_values(&down_nodes),
@@ -76,44 +73,29 @@ fn survivor_restores_restarted_nodes_while_one_link_is_down() {
             cluster.restart_and_disconnect(&restarted_nodes, &[]);
             cluster.is_lost =
                 Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
-            cluster.run_until(IDLE_AT + secs(8));
+            cluster.run_until(IDLE_AT + secs(4));
             let case = format!("n{survivor} of {node_count} survives, {link:?} is down");
             assert_eq!(cluster.nodes_without_values(&[]), NO_NODES, "{case}");
         }
     }
 }
 
-/// The last node publishes nothing, so it has no reason to notice that it cannot reach the hub.
+/// Node 50 is the hub of a group in which no node publishes anything, so no node of that group notices its death.
 #[test]
-fn idle_node_without_a_link_to_the_hub_receives_new_values() {
-    for node_count in [3, 25, 64] {
-        let mut cluster = idle_cluster(node_count, WINDOWS);
-        let link = [0, node_count - 1];
-        cluster.is_lost =
-            Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
+fn idle_group_with_a_dead_hub_receives_new_values_only_through_offers() {
+    for has_anti_entropy in [true, false] {
+        let mut cluster = idle_cluster(100, WINDOWS);
+        cluster.has_anti_entropy = has_anti_entropy;
+        cluster.restart_and_disconnect(&[], &[50]);
         cluster.publish(1, 2);
-        cluster.run_until(IDLE_AT + secs(4));
-        assert!(cluster.has_converged(), "{node_count} nodes");
+        cluster.run_until(IDLE_AT + offers::interval(100) + secs(2));
+        assert_eq!(cluster.agrees_without(&[50]), has_anti_entropy);
     }
 }
 
-/// Node 50 is the hub of a group in which no node publishes anything.
+/// The 100 nodes form ten groups of ten. The first node of a group is the group's hub.
 #[test]
-fn idle_group_with_a_dead_hub_receives_new_values() {
-    let mut cluster = idle_cluster(100, WINDOWS);
-    cluster.has_anti_entropy = true;
-    cluster.restart_and_disconnect(&[], &[50]);
-    cluster.publish(1, 2);
-    cluster.run_until(IDLE_AT + anti_entropy::interval(100) + secs(2));
-    for node in 51..60 {
-        assert_eq!(cluster.nodes[node].logs.value_count(), 2, "n{node}");
-    }
-}
-
-/// The 100 nodes form ten groups of ten. The first node of a group is the group's hub. The second node is the hub's
-/// *successor*, which takes over if the hub is down.
-#[test]
-fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
+fn restarted_hubs_recover_in_a_two_level_cluster() {
     let first_group_and_next_hub: Vec<usize> = (0..11).collect();
     for restarted_nodes in [&[0, 1][..], &[0, 1, 50, 51], &first_group_and_next_hub] {
         let mut cluster = idle_cluster(100, WINDOWS);
@@ -156,7 +138,7 @@ fn one_survivor_restores_a_large_cluster() {
             let survivor = node_count - 1;
             let mut cluster = idle_cluster(node_count, WINDOWS);
             cluster.restart_and_disconnect(&Vec::from_iter(0..survivor), down_nodes);
-            cluster.run_until(IDLE_AT + secs(4) + secs(4) * down_nodes.len() as u32);
+            cluster.run_until(IDLE_AT + secs(4));
             let case = format!("{node_count} nodes, {down_nodes:?} are down");
             assert_eq!(cluster.nodes_without_values(down_nodes), NO_NODES, "{case}");
         }

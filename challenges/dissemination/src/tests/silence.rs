@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use super::*;
-use crate::anti_entropy;
+use crate::repair::offers;
 use crate::timing::TRANSIT;
 
 /// Something that happens to a cluster.
@@ -55,9 +55,7 @@ impl Faults {
 
 /// Returns the README's bound on the time in which a value crosses a working link.
 pub(super) fn bound(node_count: usize, windows: Windows, hop: Duration) -> Duration {
-    (anti_entropy::interval(node_count) + TRANSIT) * (node_count as u32 - 1)
-        + windows.round
-        + 3 * hop
+    (offers::interval(node_count) + TRANSIT) * (node_count as u32 - 1) + windows.round + 3 * hop
 }
 
 impl Cluster<i64> {

@@ -22,6 +22,7 @@ fn values_arrive_once_and_in_order_despite_loss_and_reordering() {
         assert!(cluster.has_converged(), "seed {seed}");
         for (node, received) in cluster.received.iter().enumerate() {
             let own_value_count = cluster.nodes[node]
+                .state
                 .logs
                 .vector()
                 .get(cluster.nodes[node].origin);
@@ -39,7 +40,7 @@ fn values_arrive_once_and_in_order_despite_loss_and_reordering() {
 }
 
 #[test]
-fn single_value_takes_two_hops_and_one_confirmation_per_link() {
+fn single_value_takes_two_hops_and_three_messages_per_link() {
     let mut cluster = Cluster::new(5, WINDOWS, 0);
     cluster.run_until(secs(5));
     let startup_message_count = cluster.total_sent;
@@ -49,14 +50,14 @@ fn single_value_takes_two_hops_and_one_confirmation_per_link() {
     cluster.run_until(secs(10));
     assert_eq!(
         cluster.total_sent - startup_message_count,
-        1 + 4 + 4,
-        "one message to the hub, four from the hub, and four confirmations"
+        2 + 3 * 3,
+        "the origin's batch and its echo, and for each other leaf a round, its echo and a last round"
     );
     assert!(!cluster.run_until(secs(120)), "only offers follow");
 }
 
 #[test]
-fn partitioned_nodes_agree_on_a_new_hub() {
+fn nodes_are_stranded_only_while_they_are_cut_off_from_the_hub() {
     let mut cluster = Cluster::<i64>::new(6, WINDOWS, 0);
     cluster.is_lost = Box::new(|elapsed, from, to, _| {
         elapsed > secs(2) && elapsed < secs(20) && (from < 3) != (to < 3)
@@ -65,21 +66,14 @@ fn partitioned_nodes_agree_on_a_new_hub() {
         cluster.publish((step % 6) as usize, step as i64);
         cluster.run_until(Duration::from_millis(500) * (step as u32 + 1));
     }
-    let hubs: Vec<usize> = (0..6).map(|node| cluster.hub_of(node, false)).collect();
-    assert_eq!(hubs, [0, 0, 0, 3, 3, 3]);
+    assert_eq!(cluster.stranded_nodes(), [3, 4, 5]);
     assert!(!cluster.has_converged());
     cluster.run_until(secs(22));
     assert!(
         cluster.has_converged(),
         "no convergence two seconds after the partition healed"
     );
-    cluster.run_until(secs(40));
-    let hubs: BTreeSet<usize> = (0..6).map(|node| cluster.hub_of(node, false)).collect();
-    assert_eq!(
-        hubs,
-        BTreeSet::from([0]),
-        "all nodes use the same hub again"
-    );
+    assert!(cluster.stranded_nodes().is_empty());
 }
 
 /// A running total. Each total supersedes the earlier totals from the same node.
@@ -104,7 +98,7 @@ fn superseded_values_are_dropped_on_every_node() {
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
     for node in &cluster.nodes {
-        assert_eq!(node.logs.value_count(), 1);
+        assert_eq!(node.state.logs.value_count(), 1);
     }
     assert_eq!(
         cluster.received[2].last().map(|(_, value)| value),
@@ -203,7 +197,7 @@ fn message_lists_only_changed_logs() {
         let messages = cluster
             .in_flight
             .values()
-            .filter(|(_, _, gossip)| gossip.anti_entropy.is_none());
+            .filter(|(_, _, gossip)| gossip.sync.is_none());
         sizes.extend(messages.map(|(_, _, gossip)| serde_json::to_string(gossip).unwrap().len()));
         cluster.run_until(secs(10) + Duration::from_millis(50) * step);
     }

@@ -6,8 +6,8 @@ use super::*;
 
 const NODE_COUNT: usize = 3;
 
-/// The times between two events: none, enough for a message and its reply, and enough for a failover. The last one also
-/// ends between two retries of a root, so that no message in flight reveals the next event.
+/// The times between two events: none, enough for a message and its reply, and enough for a leaf to turn to its peers. The last one also
+/// ends between two retries, so that no message in flight reveals the next event.
 const GAPS: [Duration; 3] = [Duration::ZERO, ms(300), ms(7700)];
 
 /// The time before the first event, in which the nodes start.
@@ -56,7 +56,7 @@ impl Kind {
 struct Search<'a> {
     windows: Windows,
     gaps: &'a [Duration],
-    has_anti_entropy: bool,
+    has_repairs: bool,
     schedule_count: usize,
     failures: Vec<Schedule>,
 }
@@ -66,7 +66,7 @@ impl Search<'_> {
         Self {
             windows,
             gaps: &GAPS,
-            has_anti_entropy: true,
+            has_repairs: true,
             schedule_count: 0,
             failures: Vec::new(),
         }
@@ -109,7 +109,7 @@ impl Search<'_> {
     fn check(&mut self, schedule: &Schedule) {
         self.schedule_count += 1;
         let mut cluster = Cluster::new(NODE_COUNT, self.windows, 0);
-        cluster.has_anti_entropy = self.has_anti_entropy;
+        cluster.has_repairs = self.has_repairs;
         if !cluster.converges_after(schedule) {
             self.failures.push(schedule.clone());
         }
@@ -150,37 +150,17 @@ fn direct_mode_converges_in_every_schedule() {
     assert_convergence(Windows::swift());
 }
 
-/// Returns whether the search finds that these events, with some gaps, keep the nodes apart without anti-entropy.
-fn fast_path_fails(faults: &[Kind], events: &[Event]) -> bool {
+/// The round reaches only node 1, and the fast path sends nothing twice.
+#[test]
+fn search_finds_a_hub_that_dies_during_a_round_without_repairs() {
     let mut search = Search::new(Windows::balanced());
-    search.has_anti_entropy = false;
-    search.run(faults);
-    eprintln!(
-        "{} schedules, {} fail",
-        search.schedule_count,
-        search.failures.len()
-    );
-    search
-        .failures
-        .iter()
-        .any(|schedule| schedule.iter().map(|(_, event)| event).eq(events))
-}
-
-/// Node 1 stands in for the hub, and forgets that in a restart. Node 2 keeps following it in silence.
-#[test]
-fn search_finds_a_restarted_stand_in_without_anti_entropy() {
-    let events = [
-        Event::Partition(vec![0]),
-        Event::Write(2),
-        Event::Restart(1),
-        Event::Heal,
-    ];
-    assert!(fast_path_fails(&[Kind::Partition, Kind::Restart], &events));
-}
-
-/// The round reaches only node 1, and neither survivor has a reason to write to the other.
-#[test]
-fn search_finds_a_hub_that_dies_during_a_round_without_anti_entropy() {
+    search.has_repairs = false;
+    search.run(&[Kind::Loss, Kind::Death]);
     let events = [Event::Lose(0, 2), Event::Write(1), Event::Die(0)];
-    assert!(fast_path_fails(&[Kind::Loss, Kind::Death], &events));
+    assert!(
+        search
+            .failures
+            .iter()
+            .any(|schedule| schedule.iter().map(|(_, event)| event).eq(&events))
+    );
 }

@@ -6,7 +6,7 @@ use super::*;
 
 /// Returns a few episodes, and at last the end of any partition. An episode has a write and a fault of each kind, in any order.
 fn random_schedule(node_count: usize, rng: &mut ChaCha8Rng) -> Schedule {
-    // Faults matter most at the hubs and their successors, which are the first nodes of a star or of a group.
+    // Faults matter most at the hubs and the likeliest partners, which are the first nodes of a star or of a group.
     let group_size = node_count.isqrt();
     let node = |rng: &mut ChaCha8Rng| match rng.random_range(0..4) {
         0 => 0,
@@ -42,11 +42,11 @@ fn random_schedule(node_count: usize, rng: &mut ChaCha8Rng) -> Schedule {
     schedule
 }
 
-/// Asserts that every schedule converges, and that some would not without anti-entropy.
+/// Asserts that every schedule converges, and that some would not without repairs.
 fn assert_convergence(node_count: usize, windows: Windows, seed_count: u64) {
-    let converges = |seed, has_anti_entropy| {
+    let converges = |seed, has_repairs| {
         let mut cluster = Cluster::new(node_count, windows, seed);
-        cluster.has_anti_entropy = has_anti_entropy;
+        cluster.has_repairs = has_repairs;
         cluster.jitter = ms(seed % 3 * 100);
         cluster.run_for(secs(2));
         let schedule = random_schedule(node_count, &mut cluster.rng);
