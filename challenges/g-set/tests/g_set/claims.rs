@@ -25,7 +25,8 @@ test_support::claim_tests!(
         HasWrites,
         SendsPeerRequests,
         BreaksUnderCrashes,
-        FailsOver
+        FailsOver,
+        RepliesFromMemory
     ]
 );
 

@@ -26,7 +26,8 @@ test_support::claim_tests!(
         RepliesWithIntegers,
         SendsPeerRequests,
         BreaksUnderCrashes,
-        FailsOver
+        FailsOver,
+        RepliesFromMemory
     ]
 );
 

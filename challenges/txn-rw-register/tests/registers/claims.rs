@@ -27,7 +27,8 @@ test_support::claim_tests!(
         HasWrites,
         SendsPeerRequests,
         BreaksUnderCrashes,
-        FailsOver
+        FailsOver,
+        RepliesFromMemory
     ]
 );
 

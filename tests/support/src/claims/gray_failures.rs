@@ -1,19 +1,13 @@
 //! Simulates each cell of the table of slow and half-connected nodes in `challenges/README.md`.
 
-use std::collections::VecDeque;
-use std::time::Duration;
-
-use anyhow::Result;
-use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost, StderrLine};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
 use eddy_harness::steering::Command;
-use rand::RngExt;
-use serde_json::Value;
 
 use super::challenge::with_options;
 use super::lasting_fault::{BEGINS_AT, ENDS_AT, GRACE, assert_serve};
+use super::slow_node::DelayingHost;
 use super::table::{GRAY_FAILURE_HEADINGS, rows};
 use super::{Challenge, MAX_LATENCY, cut, node_names, schedule};
 
@@ -78,19 +72,11 @@ fn simulate(
     nodes: &[String],
     seed: Seed,
 ) -> (Run, bool) {
-    let factory = NodeFactory::new(challenge.step(strategy).node_factory());
-    let names = node_names(nodes.len());
-    let mut host = DelayingHost {
-        host: SimulatedHost::new(factory, &names, seed).expect("the host starts"),
-        slow_node: None,
-        delay: ms(seed.stream(&nodes[0]).random_range(2000..=5000)),
-        held: VecDeque::new(),
-        delayed_count: 0,
-    };
+    let slow_node = (fault == Fault::Slow).then_some(&*nodes[0]);
+    let mut host = DelayingHost::new(challenge.solution(strategy), nodes.len(), slow_node, seed);
     let mut timeline = vec![(ENDS_AT, Command::Heal)];
     match fault {
         Fault::Slow => {
-            host.slow_node = names.iter().position(|name| *name == nodes[0]);
             // The checkers cannot see the host's delays, so this negligible one tells them that messages are late.
             timeline.push((
                 BEGINS_AT - secs(1),
@@ -125,75 +111,4 @@ fn simulate(
         .run_on(&mut host, load.time_limit(ENDS_AT + secs(1)));
     let has_hit_messages = host.delayed_count > 0 || run.net().dropped > 0;
     (run, has_hit_messages)
-}
-
-/// A host that holds back one node's messages to its peers while the fault lasts.
-struct DelayingHost {
-    host: SimulatedHost,
-    slow_node: Option<usize>,
-    delay: Duration,
-    /// The messages that are held back, each with the time of its release.
-    held: VecDeque<(Duration, Event)>,
-    delayed_count: usize,
-}
-
-impl DelayingHost {
-    fn is_late(&self, event: &Event) -> bool {
-        let Event::Line { node, line } = event else {
-            return false;
-        };
-        if Some(*node) != self.slow_node || !(BEGINS_AT..ENDS_AT).contains(&self.now()) {
-            return false;
-        }
-        let message: Value = serde_json::from_str(line).expect("a node writes JSON");
-        message["dest"]
-            .as_str()
-            .is_some_and(|dest| dest.starts_with('n'))
-    }
-}
-
-impl Host for DelayingHost {
-    fn wait(&mut self, until: Option<Duration>) -> Result<Event> {
-        let release_at = self.held.front().map(|(at, _)| *at);
-        if release_at.is_some_and(|at| at <= self.now())
-            && let Some((_, event)) = self.held.pop_front()
-        {
-            return Ok(event);
-        }
-        let event = self.host.wait(until.into_iter().chain(release_at).min())?;
-        if !self.is_late(&event) {
-            return Ok(event);
-        }
-        self.held.push_back((self.now() + self.delay, event));
-        self.delayed_count += 1;
-        Ok(Event::Woken)
-    }
-
-    fn now(&self) -> Duration {
-        self.host.now()
-    }
-
-    fn start(&mut self, node: usize) -> Result<()> {
-        self.host.start(node)
-    }
-
-    fn deliver(&mut self, node: usize, line: Vec<u8>) {
-        self.host.deliver(node, line);
-    }
-
-    fn kill(&mut self, node: usize) -> Result<()> {
-        self.host.kill(node)
-    }
-
-    fn pause(&mut self, node: usize) -> Result<()> {
-        self.host.pause(node)
-    }
-
-    fn resume(&mut self, node: usize) -> Result<()> {
-        self.host.resume(node)
-    }
-
-    fn take_stderr(&mut self) -> Vec<StderrLine> {
-        self.host.take_stderr()
-    }
 }

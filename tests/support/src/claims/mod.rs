@@ -10,15 +10,18 @@ mod challenge;
 pub mod clients;
 pub mod combined_faults;
 pub mod crashes;
+pub mod delivery;
 pub mod gray_failures;
 pub mod large_clusters;
 pub mod lasting_fault;
 mod limits;
 pub mod maelstrom_options;
+pub mod no_trace;
 pub mod odd_requests;
 mod options;
 pub mod preconditions;
 pub mod sentences;
+mod slow_node;
 pub mod start;
 pub mod table;
 
@@ -57,6 +60,8 @@ macro_rules! claim_tests {
             lasting_fault::one_file_solution_serves_during_and_after_each_fault,
             #[ignore = "slow"]
             combined_faults::one_file_solution_stays_safe_and_recovers,
+            #[ignore = "slow"]
+            no_trace::hardened_solution_is_as_fast_and_cheap_a_minute_after_a_fault,
             #[ignore = "slow"]
             backlog::tasks_do_not_pile_up_after_a_burst,
             #[ignore = "slow"]
@@ -117,6 +122,13 @@ macro_rules! claim_tests {
             $challenge;
             #[ignore = "slow"]
             gray_failures::majority_serves_beside_a_slow_or_half_connected_node_where_stated,
+        }
+    };
+    ($challenge:expr => RepliesFromMemory) => {
+        $crate::claim_tests! {
+            $challenge;
+            delivery::writes_spread_among_healthy_nodes_in_the_stated_time,
+            delivery::node_that_stops_forwarding_fails_under_each_fault,
         }
     };
     ($challenge:expr; $($(#[$attribute:meta])* $module:ident::$check:ident,)+) => {

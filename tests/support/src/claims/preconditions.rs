@@ -1,7 +1,7 @@
 //! Some checks have nothing to run for some challenges, and would pass without testing anything. A challenge therefore
 //! lists the preconditions that it meets, and gets only the tests that apply to it.
 
-use super::{Challenge, broken_replies, crashes, gray_failures, odd_requests};
+use super::{Challenge, broken_replies, crashes, delivery, gray_failures, odd_requests};
 
 /// A property of a challenge without which a check has nothing to run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -22,6 +22,8 @@ pub enum Precondition {
     BreaksUnderCrashes,
     /// A solution has a row in the table of slow and half-connected nodes.
     FailsOver,
+    /// The solutions acknowledge a write that only one node has, so a reply does not show that the cluster works.
+    RepliesFromMemory,
 }
 
 /// Asserts that `listed` has exactly the preconditions that the challenge meets, in the order of their declaration.
@@ -39,6 +41,7 @@ pub fn assert_listed(challenge: &Challenge, listed: &[Precondition]) {
         (SurvivesCrashes, crashes::any_survives(challenge)),
         (BreaksUnderCrashes, crashes::any_breaks(challenge)),
         (FailsOver, gray_failures::has_rows(challenge)),
+        (RepliesFromMemory, delivery::replies_from_memory(challenge)),
     ]
     .into_iter()
     .filter_map(|(precondition, is_met)| is_met.then_some(precondition))

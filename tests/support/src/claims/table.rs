@@ -14,6 +14,9 @@ pub(super) const CRASH_HEADINGS: &str =
 pub(super) const GRAY_FAILURE_HEADINGS: &str =
     "| challenge | strategy | slow node | half-connected node |";
 
+pub(super) const DELIVERY_HEADINGS: &str =
+    "| challenge | one-file delivers | `failover` delivers | hardened delivers |";
+
 /// A fault that has a column in the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fault {
