@@ -20,8 +20,8 @@ const MARGIN: Duration = Duration::from_millis(8);
 /// Sends one batch per round to each neighbor in the star.
 pub struct Timed {
     pending: PendingBatches,
-    /// The estimated time at which the hub sent its latest round. The first estimate is this node's own start time,
-    /// because the hub started at about the same time.
+    /// The estimated time at which the hub sent its latest round. The first estimate is the time of this node's
+    /// first request, because the hub got its own at about the same time.
     last_round_sent_at: Cell<Instant>,
     /// The one-way latency to the hub, which is zero on the hub itself.
     hub_latency: Cell<Duration>,
@@ -55,6 +55,7 @@ impl Step for Timed {
 
     async fn background(&self, cx: &Context) {
         cx.wait_for_cluster().await;
+        self.last_round_sent_at.set(Instant::now());
         let mut lead_time = Duration::ZERO;
         if !is_hub(cx.id(), cx) {
             self.hub_latency.set(measure_hub_latency(cx).await);

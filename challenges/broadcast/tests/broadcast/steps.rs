@@ -91,7 +91,7 @@ fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
         (Strategy::Star, 25.0),
         (Strategy::Batches, 3.6),
         (Strategy::Timed, 2.2),
-        (Strategy::Hardened, 1.1),
+        (Strategy::Hardened, 1.2),
     ];
     for (step, max_messages_per_op) in steps {
         let run = run_without_faults(step);

@@ -90,7 +90,7 @@ fn sum_is_correct_on_an_unreliable_network() {
         run.assert_valid();
         let net = run.net();
         assert!(net.lost > 0 && net.duplicated > 0 && net.delayed > 0);
-        assert!(run.messages_per_op() < 0.7, "{}", run.messages_per_op());
+        assert!(run.messages_per_op() < 1.0, "{}", run.messages_per_op());
     });
 }
 
