@@ -128,7 +128,7 @@ fn find_excess_concurrency(
     }
     events.sort();
     let mut running: Vec<usize> = Vec::new();
-    for (time, boundary, i) in events {
+    for (_, boundary, i) in events {
         if boundary == Boundary::End {
             running.retain(|other| *other != i);
             continue;
@@ -138,9 +138,9 @@ fn find_excess_concurrency(
             let jobs = || running.iter().map(|&i| executions[i].job);
             let operations: Vec<usize> = jobs().map(|job| job.invocation.index).collect();
             let ids = jobs().map(|job| job.id).collect::<Vec<_>>().join(", ");
-            let time = time.as_secs_f64();
+            // The moment is inferred, and no message has its time, so the text does not name it.
             return Some(Example::new(
-                format!("at {time:.3} s {worker} ran {ids} at the same time, with {slots} slots"),
+                format!("{worker} ran {ids} at the same time, with {slots} slots"),
                 operations,
             ));
         }
