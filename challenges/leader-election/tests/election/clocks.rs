@@ -10,12 +10,12 @@ use crate::cluster::{
     LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Variant, analysis, load, node_factory,
 };
 
-/// Runs a cluster in which the clock of node `n0` runs at `1 / factor` times the normal speed. That node wins the first
-/// election, and is later partitioned from the others. If `factor` is above 1, the node holds its lease for too long.
+/// Runs a cluster in which the clock of `node` runs at `1 / factor` times the normal speed. The winner of the first
+/// election is later partitioned from the others. If that is `node`, and `factor` is above 1, it holds its lease for too long.
 ///
 /// A slow election would leave a gap between two leaders, which could hide an overlap of their leases. The cluster is
 /// therefore configured so that elections take almost no time.
-fn run_with_drift(seed: Seed, factor: f64) -> Run {
+fn run_with_drift(seed: Seed, node: usize, factor: f64) -> Run {
     // `claim` tracks which node most recently claimed to be the leader. The nemesis isolates that node.
     let claim = LatestClaim::default();
     let timing = Timing {
@@ -26,7 +26,7 @@ fn run_with_drift(seed: Seed, factor: f64) -> Run {
     let options = LeaseOptions {
         timing,
         disks: raft::Disks::default(),
-        clock_rates: vec![1.0 / factor],
+        clock_rates: [vec![1.0; node], vec![1.0 / factor]].concat(),
     };
     let partition = LeaderNemesis::new(LeaderFault::Isolate, &claim).between(secs(2), secs(6));
     Simulation::new(seed)
@@ -38,9 +38,10 @@ fn run_with_drift(seed: Seed, factor: f64) -> Run {
 
 #[test]
 fn one_percent_clock_drift_is_safe() {
-    for_seeds(2, |seed| {
-        for factor in [1.01, 1.0 / 1.01] {
-            let run = run_with_drift(seed, factor);
+    for_seeds(1, |seed| {
+        // The seed decides which node starts first, and so which one wins.
+        for (node, factor) in (0..3).flat_map(|node| [(node, 1.01), (node, 1.0 / 1.01)]) {
+            let run = run_with_drift(seed, node, factor);
             run.assert_valid();
             // A tenure is a period during which one node is the leader.
             assert!(analysis(&run).tenures().len() > 1, "no leader was replaced");
@@ -52,6 +53,6 @@ fn one_percent_clock_drift_is_safe() {
 fn thirty_percent_clock_drift_causes_split_brain() {
     // `split_brain` returns the total time during which there were two leaders.
     let has_split_brain =
-        (0..3).any(|seed| analysis(&run_with_drift(seed.into(), 1.3)).split_brain() > ms(100));
-    assert!(has_split_brain, "no seed produced split brain");
+        (0..3).any(|node| analysis(&run_with_drift(Seed(0), node, 1.3)).split_brain() > ms(100));
+    assert!(has_split_brain, "no slow clock produced split brain");
 }

@@ -146,7 +146,7 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
         Broadcast::new(cx, Windows::every(round))
     };
     let options = "-w broadcast --node-count 2 --time-limit 10 --rate 30";
-    let builds = Vec::from_iter((0..40).map(|version| {
+    let builds = Vec::from_iter((0..80).map(|version| {
         let run = |seed| {
             let result = simulate(options, [seed, 1000 * version + seed], make_node);
             measurement(&result, Bench::Simulated, &version.to_string(), seed)
