@@ -42,6 +42,7 @@ fn regenerated(document: &str) -> String {
         let (_, after) = rest.split_once(END).unwrap();
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
+            "first-command" => tables::first_command(),
             "challenges" => tables::challenges(),
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),

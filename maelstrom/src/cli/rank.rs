@@ -20,15 +20,16 @@ use crate::results::{Bench, Reference, SuiteResult};
 use crate::scheduler::{HarnessChoice, Task};
 use crate::spec::{Seeds, TestSpec};
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy};
-use crate::views::describe_conditions;
 use crate::views::json::write_file;
 use crate::views::ranking::Ranking;
+use crate::views::{describe_conditions, slowest_values};
 use crate::workload::Topology;
 
 const EXAMPLES: &str = "\
 Examples:
   eddy rank broadcast                      the steps of our lesson
   eddy rank broadcast --bin ./my-node      and your program among them
+  eddy rank 3c --bin ./my-node             under partitions
   eddy rank kafka --bin ./old --bin ./new --svg kafka.svg
   eddy rank 3d --bin './node --fanout 2' --bin './node --fanout 5'
   eddy rank broadcast --bin ./my-node --bench maelstrom
@@ -69,6 +70,10 @@ pub(super) struct RankOptions {
     #[arg(long)]
     json: bool,
 
+    /// Also name the slowest value of each broadcast or set that runs
+    #[arg(long, short, conflicts_with = "json")]
+    verbose: bool,
+
     /// Arguments for all your programs
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     args: Vec<String>,
@@ -104,6 +109,11 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         conditions += &format!(", topology {topology}");
     }
     let default_file = Path::new("store/rank").join(format!("{}.svg", suite.bin));
+    if options.verbose {
+        for paragraph in slowest_values(&results) {
+            print(&format!("{paragraph}\n"));
+        }
+    }
     let ranking = Ranking::new(suites, conditions, &options.bin, &steps, results);
     // Print the table first, so that the results are not lost if the chart cannot be written.
     print(&if options.json {

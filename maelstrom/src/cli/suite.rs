@@ -28,7 +28,7 @@ use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
 use crate::table::wrap_text;
 use crate::views::suites::both_solutions;
-use crate::views::{json, junit, suites, tune_command};
+use crate::views::{json, junit, slowest_values, suites, tune_command};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -61,8 +61,9 @@ pub(super) struct SuiteOptions {
     #[arg(long, conflicts_with_all = ["bin", "strategy", "file"])]
     both_solutions: bool,
 
-    /// With --both-solutions, also print our goals, more metrics, every note and the conditions of each test
-    #[arg(long, short, requires = "both_solutions")]
+    /// Also name the slowest value of a broadcast or a set. With --both-solutions, also print our goals, more metrics, every
+    /// note and the conditions of each test
+    #[arg(long, short)]
     verbose: bool,
 
     /// Select only the suite with exactly this name, such as lin-kv but not lin-kv-partition
@@ -173,7 +174,11 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let results = if options.both_solutions {
         run_and_compare(&harness, options.verbose)?
     } else {
-        run_and_print(&harness)?
+        let results = run_and_print(&harness)?;
+        if options.verbose {
+            slowest_values(&results).iter().for_each(|text| print(text));
+        }
+        results
     };
     let json_path = json::write(options.json.as_deref(), &results)?;
     junit::write(
@@ -401,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn one_file_solution_runs_first_and_only_the_official_or_basic_suites() {
+    fn one_file_solution_runs_first_and_only_the_suites_that_it_can_pass() {
         let labels = |name: &str| {
             let tasks = tasks_of(&format!("{name} --both-solutions"));
             Vec::from_iter(tasks.iter().map(|task| task.suite.label())).join(", ")
@@ -414,6 +419,7 @@ mod tests {
             labels("lin-kv"),
             "one-file lin-kv, lin-kv, lin-kv-partition, lin-kv-kill"
         );
+        assert_eq!(labels("kafka-pause"), "one-file kafka-pause, kafka-pause");
         assert_eq!(labels("kafka-kill"), "kafka-kill");
         let tasks = tasks_of("3e --both-solutions");
         assert_eq!(tasks[0].config.node_args, SIMPLE_STRATEGY_ARGS);

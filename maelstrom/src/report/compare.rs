@@ -16,7 +16,7 @@ use super::{BuildComparison, NamedRun, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric};
 use crate::spec::{SuiteTag, displayed_options};
-use crate::stored::{Measurement, StoredRun, is_run, saved_results};
+use crate::stored::{Measurement, StoredRun, describe_slowest_value, is_run, saved_results};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare, with their labels.
@@ -51,6 +51,8 @@ pub struct Comparison {
     pub sections: Vec<Section>,
     /// The URL of each run's page. It defaults to the path of the run's `index.html`.
     pub run_urls: Vec<String>,
+    /// A paragraph about the slowest value of each run that has one.
+    pub slowest_values: Vec<String>,
 }
 
 /// A section of a comparison, such as the metrics.
@@ -197,11 +199,16 @@ impl Comparison {
             let path = std::path::absolute(&run.path).unwrap_or_else(|_| run.path.clone());
             page::percent_encode(&path.join("index.html").to_string_lossy())
         });
+        let slowest_values = runs.iter().filter_map(|run| {
+            let owner = format!(" of {}", run.path.display());
+            describe_slowest_value(run.stored.result.as_ref()?, &owner)
+        });
         let section = |(title, rows, note)| Section { title, rows, note };
         Comparison {
             builds,
             sections: sections.map(section).into(),
             run_urls: run_urls.collect(),
+            slowest_values: slowest_values.collect(),
         }
     }
 

@@ -8,7 +8,8 @@ mod unsuccessful;
 use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::explanation::Explanation;
 use eddy_harness::store::{
-    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, stable_latency, value_at,
+    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, connected_latency, stable_latency,
+    value_at,
 };
 use eddy_harness::text::rounded;
 use eddy_harness::trace::latencies as latency_chart;
@@ -286,6 +287,8 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
     let lookup = |path| value_at(&edn, path);
     // The stable latencies cover only the values that reached every node.
     let has_lost_values = lookup("workload lost-count").and_then(Value::as_number) > Some(0.0);
+    let has_stopped_clock =
+        lookup("workload connected-latencies") != lookup("workload stable-latencies");
     let metric_paths = [
         ("fraction that succeeded", "availability ok-fraction"),
         ("messages between servers", "net servers msg-count"),
@@ -325,6 +328,11 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
             @for (name, quantile) in QUANTILES {
                 @if let Some(ms) = stable_latency(&edn, quantile).filter(|_| !has_lost_values) {
                     tr { td { "stable latency, " (name) } td.n { (ms) " ms" } }
+                }
+            }
+            @for (name, quantile) in QUANTILES {
+                @if let Some(ms) = connected_latency(&edn, quantile).filter(|_| has_stopped_clock && !has_lost_values) {
+                    tr { td { "connected latency, " (name) } td.n { (ms) " ms" } }
                 }
             }
         }

@@ -10,6 +10,7 @@
 mod assessment;
 mod bench;
 mod bytes;
+mod connected;
 mod curve;
 mod evidence;
 mod handler_problems;
@@ -27,6 +28,7 @@ mod warnings;
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
+pub use connected::{CONNECTED_NOTE, SlowestValue};
 pub use curve::ScaledReference;
 pub use eddy_harness::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;

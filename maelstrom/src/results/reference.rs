@@ -49,6 +49,11 @@ pub struct ReferenceRun {
     bytes_per_op: Option<f64>,
     median_ms: Option<f64>,
     max_ms: Option<f64>,
+    /// The connected latencies, which only a set under faults has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    connected_median_ms: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    connected_max_ms: Option<f64>,
 }
 
 impl Reference {
@@ -108,10 +113,14 @@ impl Reference {
             );
         };
         // A name such as `lin-kv` is both a suite and a group of suites.
-        let selected_suites = match group.iter().find(|suite| suite.has_name(name)) {
+        let mut selected_suites = match group.iter().find(|suite| suite.has_name(name)) {
             Some(suite) => vec![suite.clone()],
             None => Suite::filter_for_user_program(group),
         };
+        // A name such as `broadcast` means the parts that have limits.
+        if selected_suites.iter().any(|suite| !suite.limits.is_empty()) {
+            selected_suites.retain(|suite| !suite.limits.is_empty());
+        }
         if selected_suites
             .iter()
             .any(|suite| suite.options != selected_suites[0].options)
@@ -155,11 +164,12 @@ impl Reference {
 
 impl ReferenceRun {
     /// Extracts the metrics that `eddy scorecard` and the rankings show.
-    pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
+    pub(crate) fn from_result(run: &RunResult, has_faults: bool) -> ReferenceRun {
         let rounded_value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
+        let connected = |metric: Metric| rounded_value(metric.connected()?).filter(|_| has_faults);
         ReferenceRun {
             seed: run.seed,
             correct: !run.has_bug(),
@@ -168,6 +178,8 @@ impl ReferenceRun {
             bytes_per_op: rounded_value(bytes_per_op()),
             median_ms: rounded_value(Metric::Median),
             max_ms: rounded_value(Metric::Max),
+            connected_median_ms: connected(Metric::Median),
+            connected_max_ms: connected(Metric::Max),
         }
     }
 
@@ -178,6 +190,15 @@ impl ReferenceRun {
             (bytes_per_op(), self.bytes_per_op),
             (Metric::Median, self.median_ms),
             (Metric::Max, self.max_ms),
+            // Only a run that lost values has no latency. The other runs of its program would make it seem fast.
+            (
+                Metric::Workload("lost-count".to_owned()),
+                (!self.correct && self.max_ms.is_none()).then_some(1.0),
+            ),
+        ];
+        let connected_values = [
+            Metric::Median.connected().zip(self.connected_median_ms),
+            Metric::Max.connected().zip(self.connected_max_ms),
         ];
         Metrics {
             verdict: if self.correct {
@@ -190,6 +211,7 @@ impl ReferenceRun {
             values: values
                 .into_iter()
                 .filter_map(|(metric, value)| Some((metric, value?)))
+                .chain(connected_values.into_iter().flatten())
                 .collect(),
             unmeasured: BTreeSet::new(),
         }

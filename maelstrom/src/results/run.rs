@@ -17,7 +17,7 @@ use eddy_supervised_host::CannotSimulate;
 use rustix::io::Errno;
 
 use super::targets::without_misleading_latencies;
-use super::{MachineLoad, Metrics, Refusals};
+use super::{MachineLoad, Metrics, Refusals, SlowestValue};
 use crate::check::{Breach, Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -100,6 +100,8 @@ pub struct RunResult {
     pub has_hung: bool,
     /// Whether the run aborted because the nodes sent too many messages.
     pub has_flooded: bool,
+    /// The value of a broadcast or a set that had the highest connected latency.
+    pub slowest_value: Option<SlowestValue>,
     /// The command that replays the run.
     pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
@@ -141,6 +143,7 @@ impl RunResult {
             file_crashes: describe_file_crashes(history),
             mismatches: count_mismatches(history),
             refusals: Refusals::count(history),
+            slowest_value: SlowestValue::read(&edn),
             explanation: results.explanation(),
             main_reason: results.main_reason(),
             anomalies: results.failures(),

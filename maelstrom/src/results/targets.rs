@@ -33,8 +33,11 @@ pub(super) fn without_misleading_latencies(mut metrics: Metrics) -> Metrics {
     if lost_value_count(&metrics) > 0 {
         metrics
             .values
-            .retain(|metric, _| !LATENCIES.contains(metric));
+            .retain(|metric, _| !LATENCIES.contains(&metric.plain()));
         metrics.unmeasured.extend(LATENCIES);
+        metrics
+            .unmeasured
+            .extend(LATENCIES.iter().filter_map(Metric::connected));
     }
     metrics
 }
@@ -52,7 +55,9 @@ impl Spread {
     /// has no spread either if any run lost values, because that run would be the worst.
     pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
         let mut all_metrics = runs.iter().filter_map(RunResult::metrics);
-        if LATENCIES.contains(metric) && all_metrics.any(|metrics| lost_value_count(metrics) > 0) {
+        if LATENCIES.contains(&metric.plain())
+            && all_metrics.any(|metrics| lost_value_count(metrics) > 0)
+        {
             return None;
         }
         let mut values: Vec<f64> = runs
@@ -124,7 +129,13 @@ fn describe_miss(
     } else {
         "above"
     };
-    let (name, unit) = description_and_unit(metric);
+    let plain_metric = metric.plain();
+    let (name, unit) = description_and_unit(&plain_metric);
+    let name = if metric.is_connected() {
+        name.replace("latency", "connected latency")
+    } else {
+        name.to_owned()
+    };
     Some(format!(
         "{name} is {value_text}{unit}, {direction} {target_label} of {target}{unit}"
     ))
@@ -145,6 +156,11 @@ fn description_and_unit(metric: &Metric) -> (&str, &str) {
 
 fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
     let name = metric.name();
+    if metric.is_connected() {
+        return format!(
+            "{name} is unknown: it needs a broadcast or g-set whose history says which links were down"
+        );
+    }
     let similar_names = similar(name, metrics.values.keys().map(Metric::name));
     match (metric, similar_names.first()) {
         (Metric::Workload(_), Some(suggestion)) => {

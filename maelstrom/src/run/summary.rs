@@ -9,18 +9,20 @@ use super::details::rest_of_exchange;
 use super::last_screen::{LastScreen, Line, joined};
 use crate::check::{Availability, Breach, Results, Verdict};
 use crate::results::{
-    Refusals, RunResult, evidence_lines, format_handler_problems, summarize_by_kind,
+    Refusals, RunResult, SlowestValue, evidence_lines, format_handler_problems, summarize_by_kind,
 };
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
-use crate::stored::Disagreement;
+use crate::stored::{Disagreement, describe_slowest_value};
 use crate::table::{LINE_WIDTH, wrap_text};
 use eddy_harness::ending::{Conclusion, Ending, proofs};
 use eddy_harness::explanation::warning_with_operation;
 use eddy_harness::screen::Stream;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary, stable_latency, value_at};
+use eddy_harness::store::{
+    MESSAGES_FILE, NET_JOURNAL, RunSummary, connected_latency, stable_latency, value_at,
+};
 use eddy_harness::terminal::Color;
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
@@ -111,7 +113,17 @@ impl ConsoleSummary<'_> {
                 eprint_line(joined(&lines));
                 return as_maelstrom::print_conclusion(self.results);
             }
-            Output::Verbose => print(&format!("{:#}\n", self.results)),
+            Output::Verbose => {
+                print(&format!("{:#}\n", self.results));
+                let run = RunResult {
+                    slowest_value: SlowestValue::read(&self.results.to_edn()),
+                    directory: self.directory.map(Path::to_owned),
+                    ..RunResult::default()
+                };
+                if let Some(paragraph) = describe_slowest_value(&run, "") {
+                    print(&format!("{paragraph}\n"));
+                }
+            }
             Output::Summary => {}
         }
         for line in self.lines() {
@@ -425,6 +437,14 @@ impl ConsoleSummary<'_> {
             text += "; no stable latency, because values were lost";
         } else if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
+            let connected_ms = |quantile| connected_latency(&edn, quantile).map(rounded);
+            match connected_ms(0.5).zip(connected_ms(1.0)) {
+                Some(connected) if connected == (median, max) => {}
+                Some((median, max)) => {
+                    text += &format!("; connected latency {median} ms median, {max} ms max");
+                }
+                None => text += "; connected latency unknown",
+            }
         }
         for metric in self.results.workload().figures() {
             // Omit the metrics that give an upper bound on the stable latency. These bounds reflect only the gaps

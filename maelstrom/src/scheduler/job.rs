@@ -225,9 +225,11 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
 }
 
 /// Returns whether a suite looks for bugs, and therefore needs several seeds. A suite does so if it
-/// is a challenge, or if its performance goals are waived. All others just measure performance.
+/// is a challenge, or if its performance goals are waived. All others just measure performance. The
+/// one-file solution gets the seeds of the hardened one beside it.
 fn needs_several_seeds(suite: &Suite) -> bool {
-    suite.challenge.is_some() || suite.goal_policy == GoalPolicy::Waived
+    suite.challenge.is_some()
+        || (suite.goal_policy == GoalPolicy::Waived && !suite.is_beside_hardened)
 }
 
 #[cfg(test)]

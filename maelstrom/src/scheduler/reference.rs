@@ -75,5 +75,6 @@ pub fn reference_run<M: IntoNode + 'static>(
             ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
         }
         .with_bytes(|| Some(run.message_table())),
+        !spec.config.faults().is_empty(),
     )
 }

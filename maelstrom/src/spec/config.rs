@@ -324,7 +324,15 @@ impl TestConfig {
 
     /// Returns whether any fault kills or pauses nodes. A killed or paused node cannot answer its clients.
     pub fn stops_nodes(&self) -> bool {
-        self.crashes.is_some() || self.has_fault(KILL_FAULT) || self.has_fault("pause")
+        self.crashes.is_some()
+            || self.has_fault(KILL_FAULT)
+            || self.has_fault("pause")
+            || self.pauses_first_node()
+    }
+
+    /// Returns whether the first node is paused for the rest of the load. That fault is the same in every run.
+    pub fn pauses_first_node(&self) -> bool {
+        self.has_fault("pause-first")
     }
 
     /// Returns the mean duration of a fault, and of the gap between two faults.

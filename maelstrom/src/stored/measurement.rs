@@ -142,6 +142,36 @@ impl Measurement {
         }
     }
 
+    /// Adds the connected latencies to a run with faults that an earlier release has stored. This reads its history.
+    pub fn read_connected_latencies(&mut self) {
+        let is_set = self.metrics.contains_key("stable-count");
+        if is_set
+            && self.has_faults()
+            && !self.has_connected_latency()
+            && let Some(directory) = self.directory.as_deref().map(RunDirectory::open)
+            && let Ok(history) = directory.history()
+            && let Some(result) = StoredRun::as_stored(&directory, &history).result
+        {
+            for (name, value) in finite_metrics(&result) {
+                self.metrics.entry(name).or_insert(value);
+            }
+        }
+    }
+
+    /// Returns whether the run's options allow faults.
+    pub fn has_faults(&self) -> bool {
+        let injects_faults = |option: &String| {
+            let name = option.split('=').next();
+            matches!(name, Some("--schedule" | "--swarm" | "--crashes"))
+        };
+        !self.record.faults.is_empty() || test_options(&self.record).iter().any(injects_faults)
+    }
+
+    pub fn has_connected_latency(&self) -> bool {
+        let connected = Metric::Max.connected();
+        connected.is_some_and(|metric| self.metrics.contains_key(metric.name()))
+    }
+
     /// Returns whether one command performed both runs, in one test of one program.
     pub fn is_in_series_of(&self, other: &Measurement) -> bool {
         self.series.is_some()
@@ -191,7 +221,10 @@ impl Measurement {
     }
 
     pub fn value(&self, metric: &Metric) -> Option<f64> {
-        self.metrics.get(metric.name()).copied()
+        let value = |metric: &Metric| self.metrics.get(metric.name()).copied();
+        // Without faults, a connected latency that an earlier release did not store is the stable one.
+        let equals_stable = || metric.is_connected() && !self.has_faults();
+        value(metric).or_else(|| value(&metric.plain()).filter(|_| equals_stable()))
     }
 }
 

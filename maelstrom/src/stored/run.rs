@@ -9,10 +9,12 @@ use eddy_harness::store::{
     INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
 
-use super::{Analysis, Source, store_of, text};
+use super::{Analysis, Source, results_with_connected_latencies, store_of, text};
 use crate::edn::{self, Value};
 use crate::history::History;
-use crate::results::{Metric, Metrics, Refusals, RunResult, count_mismatches, is_valid_in_eddy};
+use crate::results::{
+    Metric, Metrics, Refusals, RunResult, SlowestValue, count_mismatches, is_valid_in_eddy,
+};
 use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
 
@@ -81,8 +83,7 @@ impl StoredRun {
     /// Like [`with_history`](StoredRun::with_history), but without an analysis.
     pub fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
         let state = directory.state();
-        let results = directory
-            .results_edn()
+        let results = results_with_connected_latencies(directory, history)
             .or_else(|| saved_results(directory.path()));
         let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
@@ -94,6 +95,7 @@ impl StoredRun {
                 recovery_observation: directory.recovery_observation(),
                 mismatches: count_mismatches(history),
                 refusals: Refusals::count(history),
+                slowest_value: SlowestValue::read(results),
                 ..RunResult::from_metrics(read_metrics(directory, results, history))
             }),
             (None, RunState::Aborted(reason)) => Some(RunResult {

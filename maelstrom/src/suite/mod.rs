@@ -61,6 +61,9 @@ pub struct Suite {
     /// Further metrics to show for every program, whether or not they have a target.
     #[serde(default, rename = "show")]
     pub shown_metrics: Vec<Metric>,
+    /// Whether our one-file solution also runs this harder suite, for comparison.
+    #[serde(default, rename = "one-file")]
+    pub compares_one_file: bool,
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_policy: GoalPolicy,
@@ -218,6 +221,11 @@ impl Suite {
                 .challenge
                 .iter()
                 .any(|challenge| challenge.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns whether the suite is one of Fly.io's parts, or the basic test of another workload.
+    pub fn is_part(&self) -> bool {
+        self.challenge.is_some() || self.name == self.bin
     }
 
     /// Returns the challenge number without its letter, such as `3` for `3d`.

@@ -77,11 +77,11 @@ impl Suite {
     }
 
     /// Returns the suites in which the one-file solution is compared with the hardened one, followed by `suites`. Those are
-    /// Fly.io's parts, or else the suite that has its program's name. Other suites may need more than one file can do.
+    /// the [parts](Suite::is_part), and the suites that ask for it. Other suites may need more than one file can do.
     pub fn with_one_file_solution(suites: Vec<Suite>) -> Vec<Suite> {
         let one_file = suites
             .iter()
-            .filter(|suite| suite.challenge.is_some() || suite.name == suite.bin)
+            .filter(|suite| suite.is_part() || suite.compares_one_file)
             .map(|suite| Suite {
                 is_beside_hardened: true,
                 ..suite.adapt_to_program(&SIMPLE_STRATEGY_ARGS.map(str::to_owned))

@@ -12,7 +12,10 @@ use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
 use super::warnings::warning_lines;
-use super::{command_for_program, command_on, describe_conditions, headline_status, tune_command};
+use super::{
+    command_for_program, command_on, describe_conditions, headline_status, slowest_values,
+    tune_command,
+};
 use crate::programs::command_for_next;
 use crate::report::BuildComparison;
 use crate::results::{Assessment, Bench, RunResult, SuiteResult, section_for};
@@ -59,6 +62,11 @@ impl ChallengeReport<'_> {
         let card = Scorecard::new(suites.zip(repeat(Some(program))), self.results.to_vec());
         if self.reporting.json {
             return print(&format!("{:#}", card.to_json()));
+        }
+        if self.reporting.verbose {
+            for paragraph in slowest_values(self.results) {
+                print(&format!("{paragraph}\n"));
+            }
         }
         if card.lines.len() > 1 || detail_index.is_none() {
             for (index, line) in card.lines.iter().enumerate() {

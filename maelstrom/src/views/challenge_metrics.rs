@@ -3,7 +3,8 @@
 use super::scorecard::{Comparison, ScorecardLine};
 use crate::report::BuildComparison;
 use crate::results::{
-    Bench, MISSING_BYTES_NOTE, Metric, Reference, SuiteResult, bytes_per_op, format_metric_or_dash,
+    Bench, CONNECTED_NOTE, MISSING_BYTES_NOTE, Metric, Reference, SuiteResult, bytes_per_op,
+    format_metric_or_dash,
 };
 use crate::table::{Table, wrap_text};
 
@@ -54,14 +55,14 @@ pub(super) fn format_metrics(
             // The worst run of a build that failed is the failure. Its other runs would flatter it.
             cells.push(match previous.failure() {
                 Some(_) => "–".to_owned(),
-                None => format_value(previous.worst(metric, &seeds)),
+                None => format_value(previous.worst(&result.shown(metric), &seeds)),
             });
         }
         if has_limits {
             cells.push(limit);
         }
         for (_, solution) in &solutions {
-            cells.push(format_value(solution.worst(metric)));
+            cells.push(format_value(solution.worst_shown(metric)));
         }
         table.push(cells);
         if has_gap && *metric == bytes_per_op() {
@@ -73,6 +74,10 @@ pub(super) fn format_metrics(
         && let Some(note) = previous.note_on_other_runs(&seeds, result.runs.len())
     {
         notes.push(note);
+    }
+    let mut shown_results = solutions.iter().map(|(_, ours)| ours).chain([result]);
+    if shown_results.any(SuiteResult::needs_connected_note) {
+        notes.push(CONNECTED_NOTE.to_owned());
     }
     if let Some((_, ours)) = solutions.first() {
         notes.push(describe_our_runs(ours, result));
@@ -94,7 +99,9 @@ fn shown_metrics(line: &ScorecardLine, result: &SuiteResult) -> Vec<Metric> {
         metrics.extend(Metric::MAIN);
         metrics.push(bytes_per_op());
     }
-    metrics.push(Metric::Ok);
+    if !metrics.contains(&Metric::Ok) {
+        metrics.push(Metric::Ok);
+    }
     metrics
 }
 

@@ -27,6 +27,7 @@ use eddy_harness::text::{counted, list};
 use crate::results::{Assessment, Bench, SuiteResult};
 use crate::run::detail_lines;
 use crate::spec::{TestConfig, TestSpec, own_program_name, shell_quote};
+use crate::stored::describe_slowest_value;
 use crate::table::Table;
 use crate::tuning::has_trade_off;
 use crate::workload::Topology;
@@ -94,6 +95,15 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(report) = run.report_path() {
         table.push_unwrapped_note(&format!("report: {}", report.display()));
     }
+}
+
+/// Returns a paragraph about the slowest value of each result that has one.
+pub fn slowest_values<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Vec<String> {
+    let describe = |result: &SuiteResult| {
+        let owner = format!(" of {}", result.suite.label());
+        describe_slowest_value(result.slowest_run()?, &owner)
+    };
+    results.into_iter().filter_map(describe).collect()
 }
 
 /// Returns a command of Eddy's, such as `test 3d`, in the form that runs it on `bench`. Simulation needs no option.
@@ -171,6 +181,7 @@ fn describe_network(spec: &TestSpec) -> Vec<String> {
     }
     parts.extend(spec.config.faults().iter().map(|fault| match &**fault {
         "partition" => "partitions".to_owned(),
+        "pause-first" => "first node paused".to_owned(),
         other => format!("{other} faults"),
     }));
     parts

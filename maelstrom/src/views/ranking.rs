@@ -12,8 +12,8 @@ use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 
 use crate::results::{
-    Assessment, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult, bytes_per_op,
-    format_bound, format_metric_or_dash, format_metric_value,
+    Assessment, CONNECTED_NOTE, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult,
+    bytes_per_op, format_bound, format_metric_or_dash, format_metric_value,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
@@ -68,7 +68,18 @@ impl Entry {
     }
 
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
-        metric_range(&self.result, metric)
+        metric_range(&self.result, &self.result.shown(metric))
+    }
+
+    /// Returns the program's point in the chart, with the latencies of its row.
+    fn point(&self) -> Option<Point> {
+        Some(Point {
+            latencies: vec![
+                self.metric_range(&Metric::Median)?,
+                self.metric_range(&Metric::Max)?,
+            ],
+            ..chart_point(self.label.clone(), self.kind, &self.result)?
+        })
     }
 
     fn format_cell(&self, metric: &Metric) -> String {
@@ -179,6 +190,11 @@ impl Ranking {
         }
     }
 
+    fn needs_connected_note(&self) -> bool {
+        let mut results = self.entries.iter().map(|entry| &entry.result);
+        results.any(SuiteResult::needs_connected_note)
+    }
+
     fn suites_with_limits(&self) -> impl Iterator<Item = &Suite> {
         self.suites.iter().filter(|suite| !suite.limits.is_empty())
     }
@@ -191,7 +207,7 @@ impl Ranking {
         header.extend(
             self.suites
                 .iter()
-                .map(|suite| suite.short_name().to_owned()),
+                .map(|suite| suite.challenge.as_deref().unwrap_or("result").to_owned()),
         );
         let mut table = Table::new(header);
         let mut entries: Vec<&Entry> = self.entries.iter().collect();
@@ -224,6 +240,9 @@ impl Ranking {
     /// explains why. Further notes list the caveats about each program's results.
     fn footnotes(&self) -> Vec<String> {
         let mut notes = Vec::new();
+        if self.needs_connected_note() {
+            notes.push(CONNECTED_NOTE.to_owned());
+        }
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
             // A program with a bug fails every challenge for the same reason, so report only the first challenge.
             let reported_suite_count = if entry.result.is_correct() {
@@ -266,15 +285,15 @@ impl Ranking {
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
     /// per operation. A program without metrics is omitted.
     pub fn to_svg(&self) -> String {
-        let points = self
-            .entries
-            .iter()
-            .filter_map(|entry| chart_point(entry.label.clone(), entry.kind, &entry.result))
-            .collect();
-        let frontier = Frontier {
-            points,
+        let mut frontier = Frontier {
+            points: self.entries.iter().filter_map(Entry::point).collect(),
             ..chart(self.title(), self.methodology(), &self.suites)
         };
+        if self.needs_connected_note() {
+            for panel in &mut frontier.panels {
+                *panel = panel.replace("latency", "connected latency");
+            }
+        }
         frontier.to_svg()
     }
 
@@ -330,11 +349,17 @@ pub(super) fn limit_cells(suite: &Suite) -> [String; 3] {
     })
 }
 
-/// Returns the spread of the main metrics and the bytes, by name.
+/// Returns the spread of the main metrics, the bytes and any connected latencies, by name.
 pub(super) fn metrics_to_json(result: &SuiteResult) -> Json {
+    let connected: Vec<Metric> = Metric::MAIN
+        .iter()
+        .filter_map(Metric::connected)
+        .filter(|metric| result.worst(metric).is_some())
+        .collect();
     Metric::MAIN
         .iter()
         .chain([&bytes_per_op()])
+        .chain(&connected)
         .map(|metric| {
             (
                 metric.name(),

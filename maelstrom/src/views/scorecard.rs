@@ -105,11 +105,11 @@ impl ScorecardLine {
         let metrics_without_limit = metrics.iter().filter(|metric| !limits.contains_key(metric));
         let comparison = |metric: &Metric| Comparison {
             metric: metric.clone(),
-            user_value: result.worst(metric),
+            user_value: result.worst_shown(metric),
             limit: limits.get(metric).copied(),
             reference_value: reference_result
                 .as_ref()
-                .and_then(|reference| reference.worst(metric)),
+                .and_then(|reference| reference.worst_shown(metric)),
         };
         limits
             .keys()

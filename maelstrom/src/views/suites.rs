@@ -21,7 +21,8 @@ use super::warnings::warning_lines;
 use super::{add_assessment_notes, command_on};
 use crate::check::Verdict;
 use crate::results::{
-    Bench, Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
+    Bench, CONNECTED_NOTE, Metric, Reference, RunResult, SuiteResult, format_bound,
+    format_metric_or_dash,
 };
 use crate::spec::{own_program_name, shell_quote};
 use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
@@ -86,7 +87,7 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
     }
     let (stored, bench) = one_file_result(results)?;
     let metrics = Metric::MAIN.map(|metric| {
-        let value = format_metric_or_dash(&metric, stored.worst(&metric));
+        let value = format_metric_or_dash(&metric, stored.worst_shown(&metric));
         format!("{} {value}", metric.name())
     });
     let name = stored.suite.short_name();
@@ -182,22 +183,29 @@ fn traffic_command(result: &SuiteResult) -> Option<String> {
 /// suite's `show` is shown. So are the `main_count` most important metrics, which come from `Metric::MAIN`. A goal for the
 /// success rate (`Metric::Ok`) is the exception: it gets a column only if the rate is below 1.
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
-    let mut metrics: BTreeSet<&Metric> = group
-        .iter()
-        .flat_map(|result| metrics_with_targets(result).chain(&result.suite.shown_metrics))
-        .collect();
-    metrics.extend(&Metric::MAIN[..main_count]);
+    let mut metrics = BTreeSet::from_iter(Metric::MAIN.into_iter().take(main_count));
+    for result in group {
+        for metric in metrics_with_targets(result).chain(&result.suite.shown_metrics) {
+            let column = metric.plain();
+            let shares_column = result.shown(&column) == *metric;
+            metrics.insert(if shares_column {
+                column
+            } else {
+                metric.clone()
+            });
+        }
+    }
     let needs_success_rate = |result: &&SuiteResult| {
         result.suite.limits.contains_key(&Metric::Ok)
             || result.suite.shown_metrics.contains(&Metric::Ok)
             || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
     };
     if group.iter().any(needs_success_rate) {
-        metrics.insert(&Metric::Ok);
+        metrics.insert(Metric::Ok);
     } else {
         metrics.remove(&Metric::Ok);
     }
-    metrics.into_iter().cloned().collect()
+    metrics.into_iter().collect()
 }
 
 fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
@@ -260,7 +268,7 @@ impl Columns {
         cells.extend(
             self.metrics
                 .iter()
-                .map(|metric| metric_cell(result, metric)),
+                .map(|metric| metric_cell(result, &result.shown(metric))),
         );
         cells.extend([
             result.outcome_label().to_owned(),
@@ -412,6 +420,9 @@ fn legend(results: &[SuiteResult]) -> String {
         sentences.push("Our goal is in parentheses.".to_owned());
     } else if has_goals(GoalPolicy::Waived) {
         sentences.push("Our own goals do not apply to this program.".to_owned());
+    }
+    if results.iter().any(SuiteResult::needs_connected_note) {
+        sentences.push(CONNECTED_NOTE.to_owned());
     }
     sentences.extend(super::unchecked_recovery_note(results));
     sentences.join(" ")

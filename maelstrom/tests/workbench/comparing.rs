@@ -398,6 +398,8 @@ fn every_workload_with_messages_ranks_both_solutions() {
     let dir = create_test_directory();
     for (name, hardened_id) in [
         ("broadcast", "rounds"),
+        ("3c", "rounds"),
+        ("broadcast-partition", "rounds"),
         ("g-counter", "versions"),
         ("kafka", "in-sync"),
         ("txn-rw-register", "rounds"),
@@ -423,6 +425,21 @@ fn every_workload_with_messages_ranks_both_solutions() {
 }
 
 #[test]
+fn ranking_under_partitions_shows_the_connected_latency() {
+    let dir = create_test_directory();
+    let json = parse_json(&run_eddy(&dir, "rank broadcast-partition --json", 0));
+    let mut programs = json.as_array().unwrap().iter();
+    let gossip = programs.find(|row| row["name"] == "gossip").unwrap();
+    let median = |metric: &str| gossip["metrics"][metric]["median"].as_f64().unwrap();
+    assert!(median("connected-max-ms") < median("max ms"));
+    let table = run_eddy(&dir, "rank broadcast-partition", 0);
+    let cell = format!(" {} (", median("connected-max-ms"));
+    assert!(table.contains(&cell), "{table}");
+    let chart = fs::read_to_string(dir.path().join("store/rank/broadcast.svg")).unwrap();
+    assert!(chart.contains("maximum connected latency"));
+}
+
+#[test]
 fn missing_bytes_have_a_reason() {
     let test = "test 3d --bin maelstrom-broadcast --bench maelstrom";
     let output = run_eddy(&create_test_directory(), test, 0);
@@ -436,7 +453,7 @@ fn invalid_arguments_are_rejected_with_a_hint() {
         ("scorecard --only 4", "there is no program"),
         ("scorecard maelstrom-broadcast", "is not a directory"),
         ("scorecard --only 7", "there is no suite 7"),
-        ("rank echo", "expected one of broadcast-3d"),
+        ("rank echo", "expected one of broadcast-3c"),
         ("rank broadcast --seeds 9", "--measure"),
         ("rank broadcast --bench maelstrom", "nothing to run"),
         ("scorecard --only 1 --topology line", "only to broadcast"),

@@ -7,6 +7,7 @@ mod challenges;
 mod check;
 mod classic_mistakes;
 mod comparing;
+mod connected;
 mod console;
 mod crashes;
 mod documented_commands;

@@ -467,3 +467,20 @@ fn incomplete_journal_is_named_and_explains_nothing() {
         assert!(!text.contains("partition dropped"), "{command}: {text}");
     }
 }
+
+#[test]
+fn connected_latency_of_a_maelstrom_run_comes_from_its_whole_history() {
+    let stores = Stores::new()
+        .with("broadcast-late-reply", "whole/broadcast/run")
+        .with("broadcast-late-reply", "cut/broadcast/run");
+    let history = stores.path("cut/broadcast/run/history.edn");
+    let text = fs::read_to_string(&history).unwrap();
+    let half = text.split_inclusive('\n').take(text.lines().count() / 2);
+    fs::write(history, String::from_iter(half)).unwrap();
+    let (_, stdout, stderr) = stores.eddy("compare whole/broadcast/run cut/broadcast/run --json");
+    let json: Json = stdout.parse().expect(&stderr);
+    let metrics = |build: usize| &json["builds"][build]["runs"][0]["metrics"];
+    assert!(metrics(0)["max ms"].is_number());
+    assert_eq!(metrics(0)["connected-max-ms"], metrics(0)["max ms"]);
+    assert!(metrics(1)["connected-max-ms"].is_null());
+}

@@ -146,12 +146,20 @@ fn reference_programs() -> Vec<Program> {
     let lists = [
         solutions_only(lesson_steps(&["2"], unique_ids::strategy::Strategy::node)),
         solutions_only(lesson_steps(&["3b"], broadcast::strategy::Strategy::node)),
-        solutions_only(lesson_steps(&["3c"], broadcast::strategy::Strategy::node)),
+        lesson_steps(&["3c"], broadcast::strategy::Strategy::node),
         broadcast_steps,
         vec![
             profile("frugal", Windows::frugal()),
             profile("swift", Windows::swift()),
         ],
+        lesson_steps(
+            &["broadcast-partition"],
+            broadcast::strategy::Strategy::node,
+        ),
+        solutions_only(lesson_steps(
+            &["broadcast-pause"],
+            broadcast::strategy::Strategy::node,
+        )),
         lesson_steps(&["4"], g_counter::strategy::Strategy::node),
         kafka_steps,
         solutions_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
@@ -171,7 +179,15 @@ fn reference_programs() -> Vec<Program> {
 /// The challenges with many operations or large messages. Simulating all of their steps would make `make verify` too
 /// slow. For these challenges, it simulates only two steps: the hardened solution and the one-file solution
 /// (`--strategy simple`).
-const LARGE_CHALLENGES: [&str; 6] = ["2", "5b", "6b", "6c", "lin-kv-partition", "txn-list-append"];
+const LARGE_CHALLENGES: [&str; 7] = [
+    "2",
+    "broadcast-partition",
+    "5b",
+    "6b",
+    "6c",
+    "lin-kv-partition",
+    "txn-list-append",
+];
 
 #[test]
 #[ignore = "regenerates stored results"]

@@ -80,6 +80,11 @@ impl SuiteResult {
         self.runs.len()
     }
 
+    /// Returns whether every run has a metric.
+    pub fn has_metric(&self, name: &str) -> bool {
+        self.runs.iter().all(|run| run.figures.contains_key(name))
+    }
+
     /// Returns the worst value of a metric in any run.
     pub fn metric(&self, name: &str) -> f64 {
         let is_valid = self.runs.iter().all(|run| run.is_valid);

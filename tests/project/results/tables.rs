@@ -8,11 +8,13 @@ use super::sources::{MAELSTROM, SIMULATED, SuiteResult};
 use crate::suites::Suite;
 
 /// The targets that the tables show: the key in `suites.toml`, and its label.
-const TARGETS: [(&str, &str); 4] = [
+const TARGETS: [(&str, &str); 6] = [
     ("msgs_per_op", "msgs/op"),
     ("median", "ms median"),
     ("p99", "ms p99"),
     ("max", "ms max"),
+    ("connected-median-ms", "ms median"),
+    ("connected-max-ms", "ms max"),
 ];
 
 fn targets(targets: &BTreeMap<String, f64>) -> String {
@@ -113,9 +115,29 @@ impl Row {
         format!("{:.2}", self.result.metric("msgs/op"))
     }
 
-    /// Returns the median, the 99th percentile and the maximum.
-    fn latencies(&self) -> [String; 3] {
-        ["median ms", "99th ms", "max ms"].map(|name| format!("{:.1}", self.result.metric(name)))
+    /// Returns whether the latencies are those of a set under faults.
+    fn has_connected_latencies(&self) -> bool {
+        self.suite().options.contains("--nemesis") && self.result.has_metric("stable-count")
+    }
+
+    /// Returns the median, the 99th percentile and the maximum. A result that lacks them gets dashes.
+    fn latencies(&self, decimals: usize) -> [String; 3] {
+        let names = if self.has_connected_latencies() {
+            [
+                "connected-median-ms",
+                "connected-p99-ms",
+                "connected-max-ms",
+            ]
+        } else {
+            ["median ms", "99th ms", "max ms"]
+        };
+        names.map(|name| {
+            if self.result.has_metric(name) {
+                format!("{:.decimals$}", self.result.metric(name))
+            } else {
+                "–".to_owned()
+            }
+        })
     }
 
     /// Returns the targets that the run had to meet and whether it did, or nothing if it had none.
@@ -133,6 +155,51 @@ impl Row {
     }
 }
 
+/// Returns an excerpt of the table of `make test-broadcast`.
+pub fn first_command() -> String {
+    let rows = Row::all_in(SIMULATED);
+    let line = |label: &str, [one_file, hardened]: [[String; 3]; 2], result: &str| {
+        let cells =
+            |[messages, median, max]: [String; 3]| format!("{messages:>8}{median:>8}{max:>7}");
+        let text = format!(
+            "{label:<30}{}    {}  {result}",
+            cells(one_file),
+            cells(hardened)
+        );
+        text.trim_end().to_owned() + "\n"
+    };
+    let row_of = |suite: &str, is_one_file: bool| {
+        rows.iter()
+            .find(|row| row.suite().name == suite && row.is_one_file == is_one_file)
+            .unwrap_or_else(|| panic!("{suite} has no result: run scripts/measure-suites"))
+    };
+    let results = |label: &str, suite: &str| {
+        let solutions = [true, false].map(|is_one_file| row_of(suite, is_one_file));
+        assert!(solutions.iter().all(|row| row.result.met), "{suite}");
+        let cells = solutions.map(|row| {
+            let [median, _, max] = row.latencies(0);
+            [row.msgs_per_op(), median, max]
+        });
+        line(label, cells, "solved")
+    };
+    let headings = ["msgs/op", "median", "max"].map(str::to_owned);
+    let limits = &row_of("broadcast-3d", false).suite().fly;
+    let limits = ["msgs_per_op", "median", "max"].map(|name| format!("≤ {}", limits[name]));
+    [
+        "```text\n",
+        &format!("{:<30}{:<27}hardened\n", "in simulation", "one file"),
+        &line("test", [headings.clone(), headings], "result"),
+        "...\n",
+        &results("3d  25 nodes, 100 ms per hop", "broadcast-3d"),
+        &line("    Fly.io's limit", [limits.clone(), limits], ""),
+        "...\n",
+        &results("broadcast-partition", "broadcast-partition"),
+        &results("broadcast-pause", "broadcast-pause"),
+        "```\n",
+    ]
+    .concat()
+}
+
 /// Returns the table of the simulated runs of Fly.io's challenges, followed by their release.
 pub fn challenges() -> String {
     let header = [
@@ -145,7 +212,7 @@ pub fn challenges() -> String {
         "Fly.io's limit",
     ];
     let cells = |row: &Row| {
-        let [median, _, max] = row.latencies();
+        let [median, _, max] = row.latencies(1);
         [
             row.names(),
             row.solution(),
@@ -175,10 +242,10 @@ fn run_header(target: &str) -> [&str; 7] {
     ]
 }
 
-/// Returns the table of the simulated runs of the workloads that are not Fly.io's challenges.
+/// Returns the table of the simulated runs of the suites that are not Fly.io's challenges.
 pub fn simulated() -> String {
     let cells = |row: &Row| {
-        let [median, p99, max] = row.latencies();
+        let [median, p99, max] = row.latencies(1);
         let goal = if row.is_one_file {
             String::new()
         } else {
@@ -203,17 +270,17 @@ pub fn simulated() -> String {
 /// Returns the table of the runs on Maelstrom, followed by their releases.
 ///
 /// Maelstrom's partitions differ in every run, so two runs with partitions cannot be compared. Such a test shows only
-/// the cost of the hardened solution.
+/// the hardened solution, and no latency other than the connected one.
 pub fn maelstrom() -> String {
     let all_rows = Row::all_in(MAELSTROM);
     let (unlisted, listed): (Vec<_>, Vec<_>) = all_rows
         .iter()
         .partition(|row| row.is_one_file && row.has_partitions());
     let cells = |row: &Row| {
-        let [median, p99, max] = if row.has_partitions() {
+        let [median, p99, max] = if row.has_partitions() && !row.has_connected_latencies() {
             ["–"; 3].map(str::to_owned)
         } else {
-            row.latencies()
+            row.latencies(1)
         };
         let msgs_per_op = row.msgs_per_op();
         let limit = row.outcome(&row.limits());

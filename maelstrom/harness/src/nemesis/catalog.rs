@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{
     Adversary, ClockSkew, Delays, Duplication, Fault, Kill, LatencySpike, Loss, Partition, Pause,
-    Schedule, Target,
+    Schedule, Target, Timing,
 };
 use crate::names::unknown;
 
@@ -148,6 +148,7 @@ impl Faults {
 
 fn built_in_faults() -> Vec<FaultSpec> {
     let delay = || Delays::of(0.1, Duration::from_secs(1));
+    let pause_first = || Pause::of(Target::Node(0));
     vec![
         FaultSpec::new("partition", Partition::any)
             .describe("partition", "some nodes receive no messages from others"),
@@ -160,6 +161,18 @@ fn built_in_faults() -> Vec<FaultSpec> {
         FaultSpec::new("pause", || Pause::of(Target::Minority))
             .describe("pause", "nodes stop and continue later, with their memory")
             .recorded_as("pause", "resume"),
+        FaultSpec {
+            // Many designs make the first node their hub or leader.
+            build_schedule: Arc::new(move |interval| {
+                Schedule::new(Box::new(pause_first()), Timing::Between(interval, None))
+            }),
+            ..FaultSpec::new("pause-first", pause_first)
+                .describe(
+                    "pause of the first node",
+                    "the first node stops after one --nemesis-interval, and continues when the load ends",
+                )
+                .recorded_as("pause", "resume")
+        },
         FaultSpec::new("one-way", Partition::one_way)
             .describe(
                 "one-way partition",
@@ -220,7 +233,7 @@ mod tests {
                 actions: Vec::new(),
                 warnings: Vec::new(),
             };
-            let start_record = nemesis.act(Duration::ZERO, &mut context).unwrap();
+            let start_record = nemesis.act(Duration::from_secs(1), &mut context).unwrap();
             let stop_records = nemesis.heal(&mut context);
             assert_eq!(start_record.f, spec.start);
             assert_eq!(stop_records[0].f, spec.stop);

@@ -6,9 +6,8 @@
 //! A [fault interval](super::FaultInterval) covers all the time in which its fault may have been active. This module
 //! needs the exact state instead, so it follows the results of the nemesis's actions, and gives up if they leave a doubt.
 
-use std::collections::HashMap;
-
 use eddy_checkers::check::set_full::Connectivity;
+use foldhash::HashMap;
 
 use crate::edn::Value;
 use crate::history::{History, Operation, Process};

@@ -37,6 +37,10 @@ pub(super) struct CompareOptions {
     #[arg(long)]
     details: bool,
 
+    /// Also name the slowest value in the latest stored run of each build of a broadcast or a set
+    #[arg(long, short, conflicts_with = "json")]
+    verbose: bool,
+
     /// Also write the comparison as an HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -62,6 +66,11 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     let implies_details = has_directories && options.vs.is_empty();
     if options.details || implies_details {
         print(&format!("\n{}", comparison.to_text().trim_end()));
+    }
+    if options.verbose {
+        for paragraph in &comparison.slowest_values {
+            print(&format!("\n{paragraph}"));
+        }
     }
     Ok(0)
 }

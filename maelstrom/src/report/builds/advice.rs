@@ -8,7 +8,7 @@ use std::slice;
 use super::contrast::{Change, Contrast, Doubt, Trend};
 use super::sides::similar_runs;
 use super::{ADVISED_RUNS, Build, BuildComparison, Selection};
-use crate::results::{Bench, Metric};
+use crate::results::Bench;
 use crate::spec::{own_program_name, own_program_name_elsewhere, shell_quote};
 use crate::stored::is_same_run;
 use crate::table::wrap_text;
@@ -60,9 +60,10 @@ impl BuildComparison {
 
     /// Returns the most important metric that is still open for each build, with its contrast.
     fn open_changes(&self) -> impl Iterator<Item = (Contrast<'_>, Change)> {
-        self.contrasts().filter_map(|contrast| {
+        let metrics = self.main_metrics();
+        self.contrasts().filter_map(move |contrast| {
             let change = contrast
-                .changes(&Metric::MAIN)
+                .changes(&metrics)
                 .find(|change| change.trend() == Trend::Unsure)?;
             Some((contrast, change))
         })

@@ -170,9 +170,10 @@ impl Build {
 
     /// Selects the runs that passed. Enough runs on a quiet machine replace those on an overloaded one.
     pub(super) fn select_sample(&mut self) {
-        self.runs
-            .iter_mut()
-            .for_each(Measurement::read_stored_messages);
+        for run in &mut self.runs {
+            run.read_stored_messages();
+            run.read_connected_latencies();
+        }
         self.sample = self.counted_runs().cloned().collect();
         self.sample.sort_by_key(|run| run.record.seed);
         let is_quiet = |run: &Measurement| run.overload().is_none();

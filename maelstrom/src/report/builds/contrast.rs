@@ -148,7 +148,7 @@ impl<'a> Contrast<'a> {
     /// The high quantiles of latency are never large, because one slow operation decides them. One long partition can
     /// likewise decide the median.
     fn is_large(self, metric: &Metric, before: f64, after: f64) -> bool {
-        let is_long_median = *metric == Metric::Median
+        let is_long_median = metric.plain() == Metric::Median
             && (after - before).abs() > LARGE_LATENCY_MS
             && !self.has_unequal_faults();
         ratio([before, after]) >= LARGE_FACTOR && (!is_latency(metric) || is_long_median)
@@ -189,7 +189,7 @@ impl<'a> Contrast<'a> {
     fn overload_effect(self, latency: &Metric, lower_mean: f64) -> f64 {
         if !self.has_overload() {
             0.0
-        } else if *latency == Metric::Median {
+        } else if latency.plain() == Metric::Median {
             LARGE_LATENCY_MS.max(lower_mean * (LARGE_FACTOR - 1.0))
         } else {
             f64::INFINITY

@@ -207,15 +207,28 @@ impl BuildComparison {
         })
     }
 
+    /// Returns the messages and the two latencies. Under faults, those of a set are the connected latencies.
+    fn main_metrics(&self) -> [Metric; 3] {
+        let connected = Metric::MAIN.map(|metric| metric.connected().unwrap_or(metric));
+        let mut runs = self.builds.iter().flat_map(|build| &build.runs);
+        // Saved results have no options, so only their numbers show that there were faults.
+        let has_faults = |run: &Measurement| {
+            run.has_faults()
+                || connected
+                    .iter()
+                    .any(|metric| run.value(metric) != run.value(&metric.plain()))
+        };
+        if runs.any(|run| run.has_connected_latency() && has_faults(run)) {
+            connected
+        } else {
+            Metric::MAIN
+        }
+    }
+
     /// Returns the metrics that Fly.io compares, the bytes, and any others for which the test has a target.
     fn metrics(&self) -> Vec<Metric> {
-        let mut metrics = vec![
-            Metric::MsgsPerOp,
-            bytes_per_op(),
-            Metric::Median,
-            Metric::Max,
-            Metric::Ok,
-        ];
+        let [messages, median, max] = self.main_metrics();
+        let mut metrics = vec![messages, bytes_per_op(), median, max, Metric::Ok];
         for metric in self.suites().flat_map(Suite::targeted_metrics) {
             if !metrics.contains(metric) {
                 metrics.push(metric.clone());

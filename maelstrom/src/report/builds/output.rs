@@ -11,7 +11,7 @@ use super::contrast::{Change, Contrast, LARGE_FACTOR, Trend};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
 use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
-use crate::results::{Bench, Metric, format_metric_value};
+use crate::results::{Bench, CONNECTED_NOTE, Metric, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -61,7 +61,8 @@ impl BuildComparison {
 
     /// Returns the keys that `eddy compare --json` has beside those of the single runs.
     pub(in crate::report) fn to_json(&self) -> Json {
-        let metrics = self.metrics();
+        // Scripts read the stable latencies, also where the text shows the connected ones.
+        let metrics = [self.metrics(), Metric::MAIN.into()].concat();
         let changes: Json = self
             .contrasts()
             .map(|contrast| changes_to_json(contrast, &metrics))
@@ -139,9 +140,13 @@ impl BuildComparison {
 
     fn legend(&self) -> String {
         let mut legend = "Mean (range) of the runs that passed.".to_owned();
+        let metrics = self.main_metrics();
+        if metrics.iter().any(Metric::is_connected) {
+            legend += &format!(" {CONNECTED_NOTE}");
+        }
         let changes: Vec<Change> = self
             .contrasts()
-            .flat_map(|contrast| contrast.changes(&Metric::MAIN))
+            .flat_map(|contrast| contrast.changes(&metrics))
             .collect();
         if changes.iter().any(|change| change.shown_margin().is_some()) {
             legend += &format!(" ± is the {CONFIDENCE_PERCENT} % confidence interval.");

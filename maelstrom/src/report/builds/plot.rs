@@ -38,12 +38,18 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
         .filter(|tag| !tag.has_custom_options)
         .map_or_else(Vec::new, |tag| Reference::solutions(&tag.suite, usize::MAX));
     let plot = |metric: Metric, title: &str| render_plot(comparison, &solutions, &metric, title);
+    let [_, median, max] = comparison.main_metrics();
+    let latency = if max.is_connected() {
+        "connected latency"
+    } else {
+        "latency"
+    };
     html! {
         div.strips {
             (plot(Metric::MsgsPerOp, "Messages per operation"))
             (plot(bytes_per_op(), "Bytes per operation"))
-            (plot(Metric::Median, "Median latency (ms)"))
-            (plot(Metric::Max, "Maximum latency (ms)"))
+            (plot(median, &format!("Median {latency} (ms)")))
+            (plot(max, &format!("Maximum {latency} (ms)")))
         }
         p.quiet {
             "Each dot is a run, and further left is better."

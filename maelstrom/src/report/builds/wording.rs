@@ -55,7 +55,7 @@ impl Contrast<'_> {
         for change in self.changes(metrics) {
             match change.trend() {
                 Trend::Lower | Trend::Higher => changed.push(change),
-                _ if !Metric::MAIN.contains(&change.metric) => {}
+                _ if !Metric::MAIN.contains(&change.metric.plain()) => {}
                 Trend::Unsure => unsure.push(change),
                 Trend::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
             }
@@ -73,8 +73,10 @@ impl Contrast<'_> {
         );
         if !same.is_empty() {
             // A noisy maximum must not be the headline of a comparison in which all else is settled.
-            let leads =
-                changed.is_empty() && unsure.iter().all(|change| change.metric == Metric::Max);
+            let leads = changed.is_empty()
+                && unsure
+                    .iter()
+                    .all(|change| change.metric.plain() == Metric::Max);
             let position = if leads { 0 } else { sentences.len() };
             sentences.insert(position, format!("the same {}", list(same)));
         }
@@ -186,7 +188,9 @@ pub(super) fn format_rate(rate: f64) -> String {
 /// Returns a phrase such as "10 % more messages and lower latency (median 259 → 210 ms, maximum 450 → 396 ms)".
 fn describe(changes: &[Change]) -> String {
     let is_one_latency_phrase = |a: &Change, b: &Change| {
-        a.metric == Metric::Median && b.metric == Metric::Max && a.direction() == b.direction()
+        a.metric.plain() == Metric::Median
+            && b.metric.plain() == Metric::Max
+            && a.direction() == b.direction()
     };
     list(
         changes
@@ -205,10 +209,10 @@ fn describe(changes: &[Change]) -> String {
 
 impl Change {
     fn noun(&self) -> &str {
-        match &self.metric {
+        match self.metric.plain() {
             Metric::Median => "median latency",
             Metric::Max => "maximum latency",
-            metric => metric.name(),
+            _ => self.metric.name(),
         }
     }
 

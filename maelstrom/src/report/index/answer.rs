@@ -10,11 +10,12 @@ use maud::{Markup, html};
 use crate::check::Results;
 use crate::report::page;
 use crate::results::{
-    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
-    format_metric_or_dash, is_fatal_to_all_runs, section_for,
+    Bench, CONNECTED_NOTE, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult,
+    format_bound, format_metric_or_dash, is_fatal_to_all_runs, section_for,
 };
 use crate::spec::SuiteTag;
 use crate::stored::is_anomaly_missed;
+use crate::stored::results_with_connected_latencies;
 use crate::table::Table;
 
 /// The styles of this part of the page.
@@ -114,7 +115,7 @@ fn run_result(
     let edn = results.to_edn();
     // As on the console, Maelstrom's own verdict and metrics count for its runs.
     let maelstrom_edn = if directory.file(NET_JOURNAL).is_dir() {
-        directory.results_edn()
+        results_with_connected_latencies(directory, summary.history)
     } else {
         None
     };
@@ -176,10 +177,15 @@ fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
         .chain(solutions.iter().map(|(name, _)| *name))
         .collect();
     let mut table = Table::new(header.clone()).with_numeric_columns(1..header.len());
+    let main_metrics = if result.needs_connected_note() {
+        Metric::MAIN.map(|metric| result.shown(&metric))
+    } else {
+        Metric::MAIN
+    };
     let shown_metrics: BTreeSet<&Metric> = targets
         .iter()
         .flat_map(|(_, targets)| targets.keys())
-        .chain(&Metric::MAIN)
+        .chain(&main_metrics)
         .collect();
     for metric in shown_metrics {
         let value = metrics.values.get(metric).copied();
@@ -206,6 +212,7 @@ fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
         p.quiet {
             @if has_stable_latency {
                 "The times show how long a value takes to reach every node."
+                @if result.needs_connected_note() { " " (CONNECTED_NOTE) }
             } @else {
                 "The times are the latencies of successful requests."
             }

@@ -12,8 +12,9 @@
 //! Each reader costs one pass over its reads and over the elements. Each pair of nodes with a miss
 //! costs one pass over the changes of the faults.
 
-use std::collections::HashMap;
 use std::time::Duration;
+
+use foldhash::HashMap;
 
 use super::connectivity::{Clock, Connectivity};
 use super::elements::{Element, whole_millis};
@@ -71,7 +72,7 @@ impl<'a> Cluster<'a> {
     ) -> Option<Cluster<'a>> {
         let names = connectivity.nodes().iter().map(String::as_str);
         let positions: HashMap<&str, usize> = names.zip(0..).collect();
-        let mut nodes_by_process = HashMap::new();
+        let mut nodes_by_process = HashMap::default();
         for entry in history.iter() {
             if let Process::Client(process) = entry.process
                 && !nodes_by_process.contains_key(&process)
@@ -124,7 +125,7 @@ impl<'a> Cluster<'a> {
                     .extend(group.iter().map(|(latency, _)| *latency));
                 continue;
             };
-            let mut clocks = HashMap::new();
+            let mut clocks = HashMap::default();
             for &(stable_latency, element) in group {
                 let known_at = element.known_at(history);
                 let miss = self.longest_miss(history, element, origin, &mut clocks);

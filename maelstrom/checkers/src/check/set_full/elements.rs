@@ -1,8 +1,9 @@
 //! Tracks which reads contained or missed each element of a set.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
 use std::time::Duration;
+
+use foldhash::HashMap;
 
 use crate::check::interner::Interner;
 use crate::edn::Value;
@@ -116,7 +117,7 @@ impl<'h> Elements<'h> {
     /// length of all reads, even if many reads are much shorter than the set.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
-        let mut never_missed_by = HashMap::new();
+        let mut never_missed_by = HashMap::default();
         for read in &reads {
             self.record_read(read);
             // Ignore the elements whose add began after the read completed.

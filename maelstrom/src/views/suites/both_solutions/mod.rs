@@ -1,7 +1,7 @@
 //! Formats the output of `eddy suite --both-solutions`, which is what `make test-NAME` prints.
 //!
-//! Both solutions run the parts of a challenge, such as 3d, and only the hardened one runs the
-//! harder suites. This is the first output that a user sees, so the result of a challenge fits on
+//! Both solutions run the parts of a challenge, such as 3d, and the harder suites that one file can
+//! pass. This is the first output that a user sees, so the result of a challenge fits on
 //! one screen unless something has failed. Everything else is in [`details`].
 
 mod table;
@@ -12,21 +12,23 @@ mod trade_off;
 use std::path::Path;
 
 use eddy_harness::text::{counted, list};
+use eddy_harness::warning::WarningKind;
 
 use super::{featured_suite_index, run_count, traffic_command};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
+use crate::suite::Suite;
 use crate::table::{line_width, wrap_text};
 use crate::views::warnings::warning_lines;
-use crate::views::{describe_conditions, unchecked_recovery_note};
+use crate::views::{describe_conditions, slowest_values, unchecked_recovery_note};
 
 /// The results of one suite on one harness.
 struct Row<'a> {
     /// The job of the hardened solution.
     job: &'a Job,
     hardened: &'a SuiteResult,
-    /// The result of the one-file solution, if the suite is a part of the challenge.
+    /// The result of the one-file solution, if it runs the suite.
     one_file: Option<&'a SuiteResult>,
 }
 
@@ -59,13 +61,29 @@ impl<'a> Row<'a> {
         !self.job.spec.workload.sets().is_empty()
     }
 
-    /// Returns whether a metric only measures how long a fault lasted. Beside the limits of other
-    /// tests, it would look like a miss.
-    fn hides(&self, metric: &Metric) -> bool {
-        matches!(metric, Metric::Median | Metric::Max)
-            && self.has_stable_latency()
-            && self.has_faults()
-            && self.hardened.suite.target(metric).is_none()
+    /// Returns the metric in the column of `metric`. Under faults, a stable latency would only measure their length.
+    fn shown(&self, metric: &Metric) -> Metric {
+        let has_target = self.job.suite.targeted_metrics().contains(metric);
+        metric
+            .connected()
+            .filter(|_| self.has_stable_latency() && self.has_faults() && !has_target)
+            .unwrap_or_else(|| metric.clone())
+    }
+
+    fn is_part(&self) -> bool {
+        self.job.suite.is_part()
+    }
+
+    fn is_skipped(&self) -> bool {
+        self.results().all(|result| result.skip_reason.is_some())
+    }
+
+    /// Returns whether both solutions ran, and met the same faults. In real time, most faults differ
+    /// between runs.
+    fn is_comparable(&self) -> bool {
+        let config = &self.job.spec.config;
+        let has_fixed_faults = config.faults().len() == usize::from(config.pauses_first_node());
+        self.one_file.is_some() && (self.job.bench == Bench::Simulated || has_fixed_faults)
     }
 }
 
@@ -147,10 +165,13 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
             "msgs/op: messages between nodes, or with Maelstrom's stores, per client request."
                 .to_owned(),
         ),
+        metrics
+            .contains(&Metric::Ok)
+            .then(|| "ok %: the share of requests that succeeded.".to_owned()),
         latency_legend(&rows, &metrics),
         workload_metrics_legend(&rows),
         small_print(&rows, results),
-        first_remark(results),
+        first_remark(jobs, results),
         SuiteResult::overload_caveat(results),
     ];
     // The legend comes first, so that a screen of 24 lines ends up with the table and the conclusion.
@@ -160,6 +181,13 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
         trade_off::describe(&rows),
     ]));
     sections.join("\n").trim_end().to_owned()
+}
+
+/// Rounds down, so that only a run without any failed request has 100.
+fn format_percent(fraction: f64) -> String {
+    // The fraction has the precision of an `f32`, so 0.9 may be slightly less.
+    let per_mille = (fraction * 1000.0 + 1e-4).floor();
+    format!("{:.1}", per_mille / 10.0)
 }
 
 fn paragraph(lines: impl IntoIterator<Item = Option<String>>) -> String {
@@ -186,18 +214,24 @@ fn latency_legend(rows: &[Row<'_>], metrics: &[Metric]) -> Option<String> {
     } else {
         "ms until a request succeeds"
     };
-    let dash = if rows.iter().any(|row| row.hides(&Metric::Median)) {
-        ", or – if that depends on a fault's length"
+    let has_stopped_clock = |row: &Row<'_>| row.has_stable_latency() && row.has_faults();
+    let condition = if rows.iter().any(has_stopped_clock) {
+        ", while the nodes are connected"
     } else {
         ""
     };
-    Some(format!("{names}: {meaning}{dash}."))
+    Some(format!("{names}: {meaning}{condition}."))
+}
+
+fn shows_workload_metrics(suite: &Suite) -> bool {
+    let mut metrics = suite.shown_metrics.iter();
+    metrics.any(|metric| matches!(metric, Metric::Workload(_)))
 }
 
 fn workload_metrics_legend(rows: &[Row<'_>]) -> Option<String> {
     let row = rows
         .iter()
-        .find(|row| !row.job.suite.shown_metrics.is_empty())?;
+        .find(|row| shows_workload_metrics(&row.job.suite))?;
     let names = row.job.suite.shown_metrics.iter().map(Metric::name);
     Some(format!(
         "{}: `{} workloads {}` defines them.",
@@ -209,8 +243,9 @@ fn workload_metrics_legend(rows: &[Row<'_>]) -> Option<String> {
 
 /// Says what a reader must know before comparing two numbers.
 fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
-    let parts = || rows.iter().filter(|row| row.one_file.is_some());
-    let mut sentences: Vec<String> = parts()
+    let mut sentences: Vec<String> = rows
+        .iter()
+        .filter(|row| row.is_part())
         .map(|row| &row.hardened.suite)
         .filter(|suite| !suite.args.is_empty())
         .map(|suite| {
@@ -221,11 +256,24 @@ fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
             )
         })
         .collect();
+    sentences.extend(
+        rows.iter()
+            .filter(|row| row.job.spec.config.pauses_first_node())
+            .map(|row| {
+                format!(
+                    "In {}, {} stops for most of the run.",
+                    row.job.suite.name, row.job.spec.settings.nodes[0]
+                )
+            }),
+    );
     sentences.dedup();
     if let Some(runs) = run_count(results) {
         sentences.push(format!("Each number is the worst of {runs}."));
     }
-    if parts().any(|row| row.has_faults() && row.job.bench != Bench::Simulated) {
+    if rows
+        .iter()
+        .any(|row| row.one_file.is_some() && !row.is_comparable())
+    {
         sentences.push("Faults differ between runs, so don't compare their costs.".to_owned());
     }
     sentences.extend(unchecked_recovery_note(results));
@@ -234,12 +282,20 @@ fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
 
 /// Returns the first note on a solved suite, and counts the others. The table has only the notes on
 /// failures, because a slow machine adds the same note to most suites.
-fn first_remark(results: &[SuiteResult]) -> Option<String> {
-    let mut remarks = results
+fn first_remark(jobs: &[Job], results: &[SuiteResult]) -> Option<String> {
+    let mut remarks = jobs
         .iter()
-        .filter(|result| result.is_passing())
-        .flat_map(|result| {
-            let warnings = warning_lines(result).into_iter().map(|line| line.text);
+        .zip(results)
+        .filter(|(_, result)| result.is_passing())
+        .flat_map(|(job, result)| {
+            // After a long pause, any node answers clients that have timed out.
+            let is_expected = move |kind| {
+                kind == WarningKind::ReplyToGoneClient && job.spec.config.pauses_first_node()
+            };
+            let warnings = warning_lines(result)
+                .into_iter()
+                .filter(move |line| !is_expected(line.example.kind))
+                .map(|line| line.text);
             result
                 .timeout_note()
                 .into_iter()
@@ -257,7 +313,12 @@ fn first_remark(results: &[SuiteResult]) -> Option<String> {
 /// Says what was solved, and names everything that was not.
 fn outcome(rows: &[Row<'_>], results: &[SuiteResult]) -> String {
     let solved_count = results.iter().filter(|result| result.is_passing()).count();
-    if solved_count == results.len() {
+    // The table lists the skipped suites.
+    let run_count = results
+        .iter()
+        .filter(|result| result.skip_reason.is_none())
+        .count();
+    if solved_count == run_count && solved_count > 0 {
         return success(rows);
     }
     let mut lines = vec![format!(
@@ -284,29 +345,37 @@ fn outcome(rows: &[Row<'_>], results: &[SuiteResult]) -> String {
 }
 
 fn success(rows: &[Row<'_>]) -> String {
-    let mut suites: Vec<&Row<'_>> = rows.iter().collect();
+    let mut suites: Vec<&Row<'_>> = rows.iter().filter(|row| !row.is_skipped()).collect();
     // With `--bench both`, each suite has two rows.
     suites.dedup_by_key(|row| &row.job.suite.name);
     let (parts, harder): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
-        suites.into_iter().partition(|row| row.one_file.is_some());
+        suites.into_iter().partition(|row| row.is_part());
+    let shared_count = harder.iter().filter(|row| row.one_file.is_some()).count();
     let solved_parts = match &parts[..] {
         [] => {
             let names = harder.iter().map(|row| row.job.suite.name.clone());
-            return format!("The hardened solution solved {}.", list(names));
+            let subject = if shared_count == harder.len() {
+                "Both solutions"
+            } else {
+                "The hardened solution"
+            };
+            return format!("{subject} solved {}.", list(names));
         }
         [part] => part.job.suite.name.clone(),
         _ => format!("all {} parts", parts.len()),
     };
-    match harder.len() {
-        0 => format!("Both solutions solved {solved_parts}."),
-        count => format!(
-            "Both solutions solved {solved_parts}, and the hardened one also {}.",
-            counted(count, "harder test")
-        ),
-    }
+    let tests = |count| counted(count, "harder test");
+    let rest = match (shared_count, harder.len() - shared_count) {
+        (0, 0) => String::new(),
+        (0, own) => format!(", and the hardened one also {}", tests(own)),
+        (shared, 0) => format!(" and {}", tests(shared)),
+        (shared, own) => format!(" and {}, and hardened {own} more", tests(shared)),
+    };
+    format!("Both solutions solved {solved_parts}{rest}.")
 }
 
-/// Returns what `-v` adds: every result with its goals and notes, and the conditions of each suite.
+/// Returns what `-v` adds: every result with its goals and notes, the conditions of each suite, and the slowest
+/// values.
 pub fn details(jobs: &[Job], results: &[SuiteResult]) -> String {
     let mut conditions: Vec<String> = jobs
         .iter()
@@ -314,7 +383,12 @@ pub fn details(jobs: &[Job], results: &[SuiteResult]) -> String {
         .map(|job| format!("{}: {}.\n", job.suite.name, describe_conditions(&job.spec)))
         .collect();
     conditions.dedup();
-    format!("{}\n\n{}", super::to_text(results), conditions.concat())
+    let mut sections = vec![super::to_text(results) + "\n", conditions.concat()];
+    let slowest = slowest_values(results);
+    if !slowest.is_empty() {
+        sections.push(slowest.join("\n") + "\n");
+    }
+    sections.join("\n")
 }
 
 /// Returns the last lines, which say where the results are, what to read, and how to test one's own

@@ -2,7 +2,7 @@
 
 use eddy_harness::text::counted;
 
-use super::{Row, SuiteStatus, solution_name};
+use super::{Row, SuiteStatus, format_percent, shows_workload_metrics, solution_name};
 use crate::results::{Metric, SuiteResult, format_bound, format_metric_or_dash};
 use crate::table::Table;
 use crate::views::describe_network;
@@ -15,7 +15,7 @@ pub(super) fn fit_to_line(rows: &[&Row<'_>], width: usize) -> (Table, Vec<Metric
     let mut wanted: Vec<&Metric> = suites()
         .flat_map(|suite| suite.limits.keys().chain(&suite.shown_metrics))
         .collect();
-    if suites().all(|suite| suite.shown_metrics.is_empty()) {
+    if !suites().any(shows_workload_metrics) {
         wanted.extend([&Metric::Median, &Metric::Max]);
     }
     for metric in wanted {
@@ -68,24 +68,26 @@ impl<'a> Layout<'a> {
         let mut table = Table::new(header).with_numeric_columns(metric_columns);
         let headings: Vec<String> = self.metrics.iter().map(heading).collect();
         table.push(self.line("test".to_owned(), headings.clone(), headings, "result"));
-        let mut follows_part = false;
         // With `--bench both`, each suite has two rows.
         for suite_rows in self
             .rows
             .chunk_by(|a, b| a.job.suite.name == b.job.suite.name)
         {
             let first = suite_rows[0];
-            if follows_part && first.one_file.is_none() {
-                table.push(["harder tests:".to_owned()]);
-            }
-            follows_part = first.one_file.is_some();
             self.add_row(&mut table, first, self.label(first));
             for row in &suite_rows[1..] {
                 self.add_row(&mut table, row, format!("    {}", row.job.bench.phrase()));
             }
             self.add_limits(&mut table, first.hardened);
-            for result in suite_rows.iter().flat_map(|row| row.results()) {
-                self.add_notes(&mut table, result);
+            for row in suite_rows {
+                match &row.hardened.skip_reason {
+                    Some(reason) if row.is_skipped() => {
+                        table.push_note(&format!("skipped: {reason}"))
+                    }
+                    _ => row
+                        .results()
+                        .for_each(|result| self.add_notes(&mut table, result)),
+                }
             }
         }
         table
@@ -115,7 +117,7 @@ impl<'a> Layout<'a> {
     fn label(&self, row: &Row<'_>) -> String {
         let suite = &row.job.suite;
         let mut words = Vec::new();
-        if row.one_file.is_some() {
+        if row.is_part() {
             words.push(counted(row.job.spec.settings.nodes.len(), "node"));
             words.extend(describe_network(&row.job.spec));
         } else {
@@ -136,8 +138,7 @@ impl<'a> Layout<'a> {
                 .iter()
                 .map(|metric| match result {
                     None => String::new(),
-                    Some(_) if row.hides(metric) => "–".to_owned(),
-                    Some(result) => value_cell(result, metric),
+                    Some(result) => value_cell(result, &row.shown(metric)),
                 })
                 .collect()
         };
@@ -196,6 +197,7 @@ impl<'a> Layout<'a> {
             .metrics
             .iter()
             .map(|metric| match limits.get(metric) {
+                Some(&limit) if *metric == Metric::Ok => format_bound(metric, 100.0 * limit),
                 Some(&limit) => format_bound(metric, limit),
                 None => String::new(),
             })
@@ -208,6 +210,7 @@ impl<'a> Layout<'a> {
 /// Returns a narrow heading, because each metric has two columns. The legend has the unit.
 fn heading(metric: &Metric) -> String {
     match metric {
+        Metric::Ok => "ok %".to_owned(),
         Metric::Workload(name) => name.replace('-', "-\n"),
         _ => metric.name().trim_end_matches(" ms").to_owned(),
     }
@@ -216,7 +219,10 @@ fn heading(metric: &Metric) -> String {
 /// Formats the worst value of a metric. A `✗` marks a value that misses a limit or an enforced goal.
 fn value_cell(result: &SuiteResult, metric: &Metric) -> String {
     let value = result.worst(metric);
-    let text = format_metric_or_dash(metric, value);
+    let text = match value {
+        Some(fraction) if *metric == Metric::Ok => format_percent(fraction),
+        _ => format_metric_or_dash(metric, value),
+    };
     match value.zip(result.suite.target(metric)) {
         Some((value, target)) if !metric.is_within(value, target) => format!("✗ {text}"),
         _ => text,

@@ -6,7 +6,6 @@ use super::*;
 use crate::Workbench;
 use crate::results::{MachineLoad, bytes_per_op};
 use crate::scheduler::{RunPreferences, Task};
-use crate::suite::Suite;
 use crate::table::LINE_WIDTH;
 
 /// The height of the result, which leaves room for the command and a prompt in 40 lines.
@@ -63,6 +62,15 @@ impl Example {
         result.runs = vec![run(&result.suite, Some(msgs_per_op))];
     }
 
+    fn skip(&mut self, name: &str) {
+        for result in &mut self.results {
+            if result.suite.name == name {
+                result.runs.clear();
+                result.skip_reason = Some("Maelstrom has no pause-first".to_owned());
+            }
+        }
+    }
+
     fn text(&self) -> String {
         let json = Path::new("store/suites/20270102T072724.364+0000.json");
         let links =
@@ -74,12 +82,20 @@ impl Example {
 /// Returns a run whose metrics equal their targets, or else have several digits.
 fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
     let mut values = vec![("msgs_per_op", 11.5), ("median", 1234.0), ("max", 12345.0)];
-    values.extend(
-        suite
-            .shown_metrics
-            .iter()
-            .map(|metric| (metric.name(), 1.25)),
-    );
+    let connected_max = if suite.is_beside_hardened {
+        8765.0
+    } else {
+        1357.0
+    };
+    values.extend([
+        ("connected-median-ms", 567.0),
+        ("connected-max-ms", connected_max),
+    ]);
+    values.extend(suite.shown_metrics.iter().map(|metric| match metric {
+        Metric::Ok if suite.is_beside_hardened => ("ok", 0.7),
+        Metric::Ok => ("ok", 0.9),
+        _ => (metric.name(), 1.25),
+    }));
     for (metric, &target) in suite.limits.iter().chain(&suite.goals) {
         let key = match metric {
             Metric::Ok => "ok",
@@ -162,27 +178,28 @@ fn solutions_are_side_by_side_with_the_limits() {
     example.set_cost("broadcast-3d", 1.0);
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, or – if that depends on a fault's length.
-        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
+        median, max: ms until a value is in every read, while the nodes are connected.
+        In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for most of the run. Each
+        number is the worst of 1 to 10 runs.
 
         broadcast: values sent to one node must become readable at all nodes
         in simulation                 one file                    hardened
         test                           msgs/op  median     max     msgs/op  median     max  result
         3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
         3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
-        3c  5 nodes, partitions          11.50       –       –       11.50       –       –  solved
+        3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
         3d  25 nodes, 100 ms per hop      1.25     400     600        1.00     400     600  solved
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
         3e  25 nodes, 100 ms per hop      0.52    1000    2000        0.52    1000    2000  solved
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
-        harder tests:
         broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition                                           2.00       –       –  solved
-        broadcast-partition-frugal                                    2.00       –       –  solved
+        broadcast-partition               2.00     567    8765        2.00     567    1357  solved
+        broadcast-partition-frugal        2.00     567    8765        2.00     567    1357  solved
+        broadcast-pause                  11.50     567    8765       11.50     567    1357  solved
 
-        Both solutions solved all 5 parts, and the hardened one also 3 harder tests.
+        Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a median latency of
-        400 ms (400). It is built to keep serving after a crash.
+        400 ms (400). In broadcast-pause, its max was 1357 ms (8765).
         JSON:      store/suites/20270102T072724.364+0000.json
         More:      add -v (with make, ARGS=-v) for our own goals and more metrics
         Read:      challenges/broadcast/src/simple.rs and challenges/broadcast/README.md
@@ -196,20 +213,19 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
     let mut example = Example::new("broadcast", Bench::Simulated);
     example.set_cost("one-file broadcast-3e", 25.0);
     example.set_cost("broadcast-3d", 1.2);
-    let skipped = example.result("broadcast-partition");
-    skipped.runs.clear();
-    skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
+    example.skip("broadcast-pause");
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, or – if that depends on a fault's length.
-        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
+        median, max: ms until a value is in every read, while the nodes are connected.
+        In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for most of the run. Each
+        number is the worst of 1 to 10 runs.
 
         broadcast: values sent to one node must become readable at all nodes
         in simulation                 one file                    hardened
         test                           msgs/op  median     max     msgs/op  median     max  result
         3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
         3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
-        3c  5 nodes, partitions          11.50       –       –       11.50       –       –  solved
+        3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
         3d  25 nodes, 100 ms per hop      1.10     400     600      ✗ 1.20     400     600  MISSED GOAL
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
           The hardened solution, in simulation:
@@ -218,15 +234,14 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
           The one-file solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
-        harder tests:
         broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition                                              –       –       –  skipped
-          The hardened solution, in simulation:
-            Maelstrom has no kill
-        broadcast-partition-frugal                                    2.00       –       –  solved
+        broadcast-partition               2.00     567    8765        2.00     567    1357  solved
+        broadcast-partition-frugal        2.00     567    8765        2.00     567    1357  solved
+        broadcast-pause                      –       –       –           –       –       –  skipped
+            skipped: Maelstrom has no pause-first
 
-        Solved 10 of 13 tests.
-        skipped: hardened broadcast-partition.
+        Solved 13 of 17 tests.
+        skipped: one-file broadcast-pause and hardened broadcast-pause.
         MISSED GOAL: hardened broadcast-3d.
         NOT SOLVED: one-file broadcast-3e."#]].assert_eq(&to_text(&example.jobs, &example.results));
 }
@@ -249,7 +264,7 @@ fn goal_that_is_missed_in_real_time_is_shown_and_fails_nothing() {
 
         Both solutions solved broadcast-3d.
         In 3d, hardened sent 1.50 msgs/op (one file: 1.20) and 123 bytes/op (123), at a median latency of
-        400 ms (400). It is built to keep serving after a crash."#]]
+        400 ms (400). It is built to keep delivering if its hub stops."#]]
     .assert_eq(&to_text(&example.jobs, &example.results));
 }
 
@@ -262,7 +277,7 @@ fn error_that_aborts_every_suite_is_shown_once() {
     }
     let text = example.text();
     assert_eq!(text.matches("exited early").count(), 1, "{text}");
-    assert!(text.contains("Solved 0 of 13 tests."), "{text}");
+    assert!(text.contains("Solved 0 of 17 tests."), "{text}");
 }
 
 #[test]
@@ -272,4 +287,32 @@ fn broadcast_keeps_every_metric_in_80_columns() {
     let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), 80);
     assert_eq!(metrics, Metric::MAIN);
     assert!(table.width() <= 80);
+}
+
+#[test]
+fn kafka_shows_the_share_of_successful_requests_in_80_columns() {
+    let example = Example::new("kafka", Bench::Simulated);
+    let rows = Row::all(&example.jobs, &example.results);
+    let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), 80);
+    assert!(metrics.contains(&Metric::Ok) && table.width() <= 80);
+    let text = trade_off::describe(&rows).unwrap();
+    assert!(
+        text.contains("90.0 % of its requests succeeded (70.0)"),
+        "{text}"
+    );
+}
+
+#[test]
+fn skipped_suite_is_listed_once_and_leaves_the_conclusion() {
+    let mut example = Example::new("broadcast", Bench::Maelstrom);
+    example.skip("broadcast-pause");
+    let text = example.text();
+    assert_eq!(
+        text.matches("skipped: Maelstrom has no").count(),
+        1,
+        "{text}"
+    );
+    assert!(text.contains("all 5 parts and 2 harder tests"), "{text}");
+    // Maelstrom's partitions differ between the two solutions' runs.
+    assert!(!text.contains("its max was"), "{text}");
 }

@@ -1,38 +1,100 @@
 //! Says what the hardened solution costs, and what it is for.
 
-use super::Row;
-use crate::results::{Bench, Metric, SuiteResult, bytes_per_op, format_metric_value};
+use super::{Row, format_percent};
+use crate::results::{Metric, SuiteResult, bytes_per_op, format_metric_value};
+
+/// A fault shows a benefit only if the one-file solution does this many times worse. Smaller differences vary with the
+/// seed.
+const BENEFIT_FACTOR: f64 = 2.0;
 
 /// Returns the whole trade-off between the solutions, if `rows` are of one challenge and both
 /// solutions passed. Messages alone would favor whichever solution waits longer.
 pub(super) fn describe(rows: &[Row<'_>]) -> Option<String> {
     let program = &rows.first()?.job.suite.bin;
-    let is_comparable =
-        |row: &Row<'_>| row.job.suite.bin == *program && row.results().all(SuiteResult::is_passing);
-    if !rows.iter().all(is_comparable) {
+    let rows: Vec<&Row<'_>> = rows.iter().filter(|row| !row.is_skipped()).collect();
+    let has_passed = |row: &&Row<'_>| {
+        row.job.suite.bin == *program && row.results().all(SuiteResult::is_passing)
+    };
+    if rows.is_empty() || !rows.iter().all(has_passed) {
         return None;
     }
-    let purpose = purpose(program);
-    match featured_part(rows).and_then(costs) {
-        Some(costs) => Some(match purpose {
-            Some(purpose) => format!("{costs} It is built to {purpose}."),
-            None => costs,
-        }),
-        None => Some(format!("The hardened solution is built to {}.", purpose?)),
+    let featured = featured_row(&rows);
+    let Some(mut text) = featured.and_then(costs) else {
+        return Some(format!(
+            "The hardened solution is built to {}.",
+            purpose(program)?
+        ));
+    };
+    let benefit = rows
+        .iter()
+        .filter_map(|row| Benefit::of(row))
+        .max_by(|a, b| a.factor.total_cmp(&b.factor));
+    if let Some(benefit) = &benefit {
+        let name = benefit.row.job.suite.short_name();
+        text += &if featured.is_some_and(|row| std::ptr::eq(row, benefit.row)) {
+            format!(" There, {}.", benefit.clause)
+        } else {
+            format!(" In {name}, {}.", benefit.clause)
+        };
     }
+    // For a set, delivery during a fault is the whole purpose.
+    if let Some(purpose) = purpose(program)
+        && (benefit.is_none() || !rows[0].has_stable_latency())
+    {
+        text += &format!(" It is built to {purpose}.");
+    }
+    Some(text)
 }
 
-/// Returns the first part that limits messages, or else the last whose costs can be compared.
-fn featured_part<'a>(rows: &'a [Row<'a>]) -> Option<&'a Row<'a>> {
-    let mut parts = rows
-        .iter()
-        .filter(|row| row.one_file.is_some())
-        // In real time, each solution meets other faults.
-        .filter(|row| row.job.bench == Bench::Simulated || !row.has_faults());
+/// Returns the first part that limits messages, or else the last whose costs can be compared. Without any parts, returns
+/// the first other row that can be compared.
+fn featured_row<'a>(rows: &[&'a Row<'a>]) -> Option<&'a Row<'a>> {
+    let mut comparable = rows.iter().copied().filter(|row| row.is_comparable());
+    let mut parts = comparable.clone().filter(|row| row.is_part());
     parts
         .clone()
         .find(|row| row.job.suite.limits.contains_key(&Metric::MsgsPerOp))
         .or_else(|| parts.next_back())
+        .or_else(|| comparable.next())
+}
+
+/// What the hardened solution does better under a fault.
+struct Benefit<'a> {
+    row: &'a Row<'a>,
+    /// How many times worse the one-file solution does.
+    factor: f64,
+    clause: String,
+}
+
+impl<'a> Benefit<'a> {
+    /// Compares the slowest value of a set, or else the requests that did not succeed.
+    fn of(row: &'a Row<'a>) -> Option<Benefit<'a>> {
+        if !row.has_faults() || !row.is_comparable() {
+            return None;
+        }
+        let values =
+            |metric: &Metric| Some([row.hardened.worst(metric)?, row.one_file?.worst(metric)?]);
+        let benefit = if row.has_stable_latency() {
+            let [hardened, one_file] = values(&row.shown(&Metric::Max))?;
+            Benefit {
+                row,
+                factor: one_file / hardened,
+                clause: format!("its max was {hardened:.0} ms ({one_file:.0})"),
+            }
+        } else {
+            let [hardened, one_file] = values(&Metric::Ok)?;
+            Benefit {
+                row,
+                factor: (1.0 - one_file) / (1.0 - hardened),
+                clause: format!(
+                    "{} % of its requests succeeded ({})",
+                    format_percent(hardened),
+                    format_percent(one_file)
+                ),
+            }
+        };
+        (benefit.factor >= BENEFIT_FACTOR).then_some(benefit)
+    }
 }
 
 fn costs(row: &Row<'_>) -> Option<String> {
@@ -44,7 +106,7 @@ fn costs(row: &Row<'_>) -> Option<String> {
     }
     let values = |metric: &Metric| {
         let values = [row.hardened.worst(metric)?, row.one_file?.worst(metric)?];
-        (!row.hides(metric)).then(|| values.map(|value| format_metric_value(metric, value)))
+        Some(values.map(|value| format_metric_value(metric, value)))
     };
     let [hardened, one_file] = values(&Metric::MsgsPerOp)?;
     let mut text = format!(
@@ -54,7 +116,7 @@ fn costs(row: &Row<'_>) -> Option<String> {
     if let Some([hardened, one_file]) = values(&bytes_per_op()) {
         text += &format!(" and {hardened} bytes/op ({one_file})");
     }
-    if let Some([hardened, one_file]) = values(&Metric::Median) {
+    if let Some([hardened, one_file]) = values(&row.shown(&Metric::Median)) {
         text += &format!(", at a median latency of {hardened} ms ({one_file})");
     }
     Some(text + ".")
@@ -65,7 +127,7 @@ fn purpose(program: &str) -> Option<&'static str> {
     Some(match program {
         "echo" => "parse requests faster",
         "unique-ids" => "keep its IDs unique after a restart",
-        "broadcast" => "keep serving after a crash",
+        "broadcast" => "keep delivering if its hub stops",
         "g-counter" => "let concurrent adds share one write",
         "g-set" | "pn-counter" => "send only what a peer lacks",
         "kafka" => "lose no write if a minority crashes",
