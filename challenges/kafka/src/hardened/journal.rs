@@ -7,14 +7,26 @@
 //! offset is its index in the log. Offsets therefore have no gaps, and all nodes compute the same offsets.
 //!
 //! The offsets that consumers commit are entries too, so they are as durable as the messages.
+//!
+//! A large message takes several entries, so that it never blocks a link. A node's requests are committed in order and
+//! exactly once, so its parts need no protocol of their own.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
 use glomers::prelude::*;
 
+use crate::hardened::congestion;
 use crate::hardened::leadership::Member;
+
+/// The most bytes of a message that one entry holds. A link accepts one entry beyond its congestion limit, so larger
+/// parts would defeat that limit. Smaller ones would make polls join more messages.
+const MAX_PART_BYTES: usize = congestion::MIN_LIMIT;
+
+/// Roughly how many bytes an entry takes in a batch besides its key and its message.
+const ENTRY_OVERHEAD_BYTES: usize = 24;
 
 /// What a client has asked to store for a key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,15 +36,44 @@ pub enum Payload {
     Msg(Value),
     /// How far a consumer has processed the key's log, from `commit_offsets`.
     Consumed(u64),
+    /// A piece of a large message's JSON text. Its entry has an empty key.
+    Part(String),
+    /// A large message for the key's log. Its parts are the last `part_count` entries from the same origin.
+    Joined { part_count: usize },
 }
 
 impl Payload {
+    /// Returns the parts of a large message, and the payload that follows them. Any other payload has no parts.
+    pub(crate) fn split(self) -> (Vec<Self>, Self) {
+        let text = match &self {
+            Self::Msg(msg) => msg.to_string(),
+            _ => String::new(),
+        };
+        if text.len() <= MAX_PART_BYTES {
+            return (Vec::new(), self);
+        }
+        let mut parts = Vec::new();
+        let mut rest = text.as_str();
+        while !rest.is_empty() {
+            let (part, after) = (1..=MAX_PART_BYTES)
+                .rev()
+                .find_map(|len| rest.split_at_checked(len.min(rest.len())))
+                .expect("a character is shorter than a part");
+            parts.push(Self::Part(part.to_owned()));
+            rest = after;
+        }
+        let part_count = parts.len();
+        (parts, Self::Joined { part_count })
+    }
+
     /// Returns roughly how many bytes this payload and its key take in a batch.
     pub fn size_with(&self, key: &str) -> usize {
-        match self {
-            Self::Msg(msg) => key.len() + msg.to_string().len(),
-            Self::Consumed(_) => key.len() + size_of::<u64>(),
-        }
+        let payload_bytes = match self {
+            Self::Msg(msg) => msg.to_string().len(),
+            Self::Part(text) => text.len(),
+            Self::Consumed(_) | Self::Joined { .. } => size_of::<u64>(),
+        };
+        ENTRY_OVERHEAD_BYTES + key.len() + payload_bytes
     }
 }
 
@@ -76,7 +117,8 @@ pub struct CommittedEntry {
     pub origin: Member,
     /// The sequence number of the request.
     pub number: u64,
-    /// The offset of the message in the log of its key, or the offset that the consumer has committed.
+    /// The offset of the message in the log of its key, or the offset that the consumer has committed. It is 0 for
+    /// a part.
     pub offset: u64,
 }
 
@@ -128,6 +170,12 @@ impl Journal {
     /// Returns the entries whose positions are in `range`.
     pub fn entries(&self, range: Range<usize>) -> &[Entry] {
         &self.entries[range]
+    }
+
+    /// Returns the number of the latest request from `origin`, if there is one.
+    pub fn latest_request(&self, origin: Member) -> Option<u64> {
+        let (incarnation, number) = *self.latest_requests.get(&origin.node)?;
+        (incarnation == origin.incarnation).then_some(number)
     }
 
     /// Appends an entry only if its sequence number is the next one expected from its origin. This check keeps a
@@ -196,7 +244,8 @@ impl Journal {
             .map(|position| {
                 let entry = &self.entries[position];
                 let offset = match entry.payload {
-                    Payload::Msg(_) => {
+                    Payload::Part(_) => 0,
+                    Payload::Msg(_) | Payload::Joined { .. } => {
                         let log = self.logs.entry(entry.key.clone()).or_default();
                         log.push(position);
                         log.len() as u64 - 1
@@ -216,17 +265,33 @@ impl Journal {
             .collect()
     }
 
-    /// Returns up to `limit` consecutive committed messages of `key`, starting at offset `from`. Returns `None` if
-    /// there are none.
-    pub fn read(&self, key: &str, from: u64, limit: usize) -> Option<Vec<(u64, &Value)>> {
-        let positions = self.logs.get(key)?;
-        let tail = positions.get(usize::try_from(from).ok()?..)?;
-        let message_at = |position: &usize| match &self.entries[*position].payload {
-            Payload::Msg(msg) => msg,
-            Payload::Consumed(_) => unreachable!("a log lists only messages"),
-        };
-        let messages = (from..).zip(tail.iter().map(message_at));
-        (!tail.is_empty()).then(|| messages.take(limit).collect())
+    /// Returns the committed message of `key` at `offset`, if there is one.
+    pub fn read(&self, key: &str, offset: u64) -> Option<Cow<'_, Value>> {
+        let position = *self.logs.get(key)?.get(usize::try_from(offset).ok()?)?;
+        Some(match &self.entries[position].payload {
+            Payload::Msg(msg) => Cow::Borrowed(msg),
+            Payload::Joined { part_count } => Cow::Owned(self.join_parts(position, *part_count)),
+            Payload::Consumed(_) | Payload::Part(_) => unreachable!("a log lists only messages"),
+        })
+    }
+
+    /// Returns the large message whose last entry is at `position`.
+    fn join_parts(&self, position: usize, part_count: usize) -> Value {
+        let origin = self.entries[position].origin;
+        let mut parts: Vec<&str> = self.entries[..position]
+            .iter()
+            .rev()
+            .filter_map(|entry| match &entry.payload {
+                Payload::Part(text) if entry.origin == origin => Some(text.as_str()),
+                _ => None,
+            })
+            .take(part_count)
+            .collect();
+        parts.reverse();
+        parts
+            .concat()
+            .parse()
+            .expect("the parts are the JSON text of a message")
     }
 }
 
@@ -255,12 +320,37 @@ mod tests {
             .map(|entry| entry.offset)
             .collect();
         assert_eq!(offsets, [0, 0, 1]);
-        let messages = |from| journal.read("a", from, 10);
-        assert_eq!(messages(0), Some(vec![(0, &1.into()), (1, &3.into())]));
-        assert_eq!(messages(1), Some(vec![(1, &3.into())]));
-        assert_eq!(messages(2), None, "the last message is not committed");
-        assert_eq!(journal.read("a", u64::MAX, 10), None);
-        assert_eq!(journal.read("c", 0, 10), None);
+        let message = |offset| journal.read("a", offset).map(Cow::into_owned);
+        assert_eq!(message(0), Some(1.into()));
+        assert_eq!(message(1), Some(3.into()));
+        assert_eq!(message(2), None, "the last message is not committed");
+        assert_eq!(message(u64::MAX), None);
+        assert_eq!(journal.read("c", 0), None);
+    }
+
+    /// The parts of three origins alternate. The third origin crashes before it has sent its whole message.
+    #[test]
+    fn large_message_is_joined_from_the_parts_of_its_origin() {
+        let messages = ["€\"", "\\é", "x"].map(|text| Value::from(vec![text.repeat(20_000)]));
+        let mut requests = Vec::new();
+        for (node, msg) in messages.iter().enumerate() {
+            let (parts, last) = Payload::Msg(msg.clone()).split();
+            assert!(parts.len() > 1);
+            let payloads = parts.into_iter().chain((node < 2).then_some(last));
+            requests.extend((1..).zip(payloads).map(|(number, payload)| Entry {
+                payload,
+                ..entry("a", node, 1, number)
+            }));
+        }
+        requests.sort_by_key(|entry| entry.number);
+        let mut journal = Journal::default();
+        for entry in requests {
+            assert!(journal.append_next(entry));
+        }
+        journal.commit_up_to(usize::MAX);
+        assert_eq!(journal.log_len("a"), 2);
+        assert_eq!(journal.read("a", 0).as_deref(), Some(&messages[1]));
+        assert_eq!(journal.read("a", 1).as_deref(), Some(&messages[0]));
     }
 
     #[test]

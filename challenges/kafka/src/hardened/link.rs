@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::hardened::congestion::{Congestion, Flight, PROBE_INTERVAL};
+
 /// How long data may be held back for batching if no client is waiting for it. This delay bounds the staleness of polls
 /// on other nodes.
 pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
@@ -18,11 +20,6 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 /// How long an acknowledgement may be late before the link *probes* the peer, with heartbeats that ask for an immediate
 /// reply. It must exceed `BACKGROUND_SEND_DELAY`, for which a healthy peer may hold an acknowledgement back.
 const PROBE_AFTER: Duration = Duration::from_millis(150);
-
-/// The interval between probes. A restarted node must not send anything until it has received a message (see
-/// `Context::wait_for_cluster`), so a longer interval delays its return. A shorter one costs more messages during an
-/// outage.
-const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The peer is suspected once a message has been unacknowledged for this duration plus two round trips.
 /// This node holds back client requests that depend on a suspected peer.
@@ -44,6 +41,14 @@ const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 /// load. Beyond that, a round trip appears longer than it was.
 const MAX_UNACKED_MESSAGES: usize = 1024;
 
+/// A message that has requested an acknowledgement.
+#[derive(Debug)]
+struct SentMessage {
+    number: u64,
+    sent_at: Instant,
+    flight: Flight,
+}
+
 /// This node's end of the connection to one peer.
 #[derive(Debug)]
 pub struct Link {
@@ -55,10 +60,12 @@ pub struct Link {
     pub leaderships_to_send: BTreeSet<usize>,
     /// The quorum delay that the peer last reported.
     pub quorum_delay: Duration,
+    pub congestion: Congestion,
+    /// The shard whose data goes first in the next batch. Shards take turns while the link is congested.
+    pub first_shard: usize,
     /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
-    /// The number and send time of each unacknowledged message.
-    unacked_messages: VecDeque<(u64, Instant)>,
+    unacked_messages: VecDeque<SentMessage>,
     /// When the newest message that the peer has acknowledged was sent.
     acked_through: Option<Instant>,
     /// When the peer last lagged.
@@ -84,6 +91,8 @@ impl Link {
             highest_received: 0,
             leaderships_to_send: BTreeSet::new(),
             quorum_delay: Duration::ZERO,
+            congestion: Congestion::new(now),
+            first_shard: 0,
             latest_number: 0,
             unacked_messages: VecDeque::new(),
             acked_through: None,
@@ -163,11 +172,19 @@ impl Link {
         }
         let acked_count = self
             .unacked_messages
-            .partition_point(|(number, _)| *number <= acked_number);
+            .partition_point(|message| message.number <= acked_number);
         // Measure the round trip only for the newest acknowledged message. An acknowledgement also covers all older
         // messages, including any that were lost in a partition and never made the trip.
         let newest_acked = self.unacked_messages.drain(..acked_count).next_back();
-        if let Some((_, sent_at)) = newest_acked {
+        if let Some(SentMessage {
+            sent_at, flight, ..
+        }) = newest_acked
+        {
+            let was_full = self.congestion.is_full();
+            self.congestion.on_ack(flight, now - sent_at, now);
+            if was_full && !self.congestion.is_full() {
+                self.schedule_request_by(now, now);
+            }
             self.acked_through = Some(sent_at);
             self.latest_round_trip = now - sent_at;
             let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
@@ -183,7 +200,7 @@ impl Link {
         let has_just_asked = self
             .unacked_messages
             .back()
-            .is_some_and(|(_, sent_at)| now < *sent_at + PROBE_INTERVAL);
+            .is_some_and(|message| now < message.sent_at + PROBE_INTERVAL);
         if now >= expected_at + PROBE_AFTER && !has_just_asked {
             self.heartbeat_at = now;
             self.schedule_request_by(now, now);
@@ -208,7 +225,11 @@ impl Link {
             // Keep the oldest message, which shows for how long the peer has been silent.
             self.unacked_messages.remove(1);
         }
-        self.unacked_messages.push_back((self.latest_number, now));
+        self.unacked_messages.push_back(SentMessage {
+            number: self.latest_number,
+            sent_at: now,
+            flight: self.congestion.flight(),
+        });
         self.latest_number
     }
 
@@ -239,7 +260,7 @@ impl Link {
 
     /// Returns when the oldest unacknowledged message was sent.
     pub fn waiting_since(&self) -> Option<Instant> {
-        self.unacked_messages.front().map(|(_, sent_at)| *sent_at)
+        self.unacked_messages.front().map(|message| message.sent_at)
     }
 
     /// Returns whether the peer's current incarnation has acknowledged any message.

@@ -42,7 +42,7 @@
 //! | in-sync replica | A member that must store each entry before it is committed. Only such a member can become leader. |
 //! | leadership record | The value in lin-kv that names a shard's leader and its in-sync replicas. |
 //! | version, epoch | The number of changes to a leadership record, and the number of changes of its leader. |
-//! | quorum delay | How long a quorum takes to answer a node. The node's *lag limit* is 600 ms plus twice that. |
+//! | quorum delay | How long a quorum takes to answer a node. The node's *lag limit* is 600 ms plus twice that, plus any backoff. |
 //! | proposal | A compare-and-set on a leadership record. A node *adopts* a record when it starts to act on it. |
 //!
 //! A node classifies each member by its acknowledgements:
@@ -61,11 +61,12 @@
 //! 2. `journal` and `requests`: the entries of a shard, and the requests that are waiting to be committed;
 //! 3. `wire`: the format of messages between nodes;
 //! 4. `shard`: replication, on the leader and on the followers;
-//! 5. `link` and `window`: batching, round trips and flow control;
+//! 5. `link`, `window` and `congestion`: batching, round trips, and the limits on data in flight;
 //! 6. `broker`: the state machine that combines one node's shards with its links to other nodes;
 //! 7. this file: the node's I/O.
 
 pub(crate) mod broker;
+mod congestion;
 pub(crate) mod journal;
 pub(crate) mod leadership;
 pub(crate) mod link;

@@ -1,5 +1,5 @@
 //! Tracks the requests that this node has received from clients but not yet answered, for one shard. A `send` is one
-//! request, and a `commit_offsets` is one request per key.
+//! request, which a large message precedes with one per part. A `commit_offsets` is one request per key.
 //!
 //! A request is *held* while a member that it needs is suspected. The request then gets a sequence number and is *in
 //! flight*, which means that the leader may have stored it. A held request can be withdrawn, in which case it
@@ -11,6 +11,7 @@ use std::rc::Rc;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::hardened::congestion::Congestion;
 use crate::hardened::journal::Payload;
 use crate::hardened::window::Window;
 use crate::hardened::wire::ForwardedRequests;
@@ -23,7 +24,8 @@ pub struct Request {
     /// The key that identifies the log.
     pub key: Rc<str>,
     pub payload: Payload,
-    reply: oneshot::Sender<u64>,
+    /// The channel for the result. A part of a message has none.
+    reply: Option<oneshot::Sender<u64>>,
 }
 
 /// The unanswered requests for one shard, in order of arrival.
@@ -34,7 +36,7 @@ pub struct Requests {
     /// The requests in flight. Their sequence numbers are consecutive, and follow those of the answered requests.
     in_flight: VecDeque<Request>,
     answered_count: usize,
-    /// The stream of requests to the current leader, which acknowledges a request by sending its entry.
+    /// The stream of requests to the current leader, which acknowledges a request by sending its entry or its number.
     pub window: Window,
 }
 
@@ -44,22 +46,30 @@ impl Requests {
         let (reply, offset_receiver) = oneshot::channel();
         self.last_ticket += 1;
         let ticket = self.last_ticket;
+        let (parts, payload) = payload.split();
+        self.held.extend(parts.into_iter().map(|part| Request {
+            ticket,
+            key: Rc::default(),
+            payload: part,
+            reply: None,
+        }));
         self.held.push_back(Request {
             ticket,
             key,
             payload,
-            reply,
+            reply: Some(reply),
         });
         (ticket, offset_receiver)
     }
 
-    /// Removes a request if it is still held, and returns whether it was removed.
+    /// Removes a request and its parts if it is still held, and returns whether it was removed.
     pub fn withdraw(&mut self, ticket: u64) -> bool {
-        self.held
-            .binary_search_by_key(&ticket, |request| request.ticket)
-            .ok()
-            .and_then(|index| self.held.remove(index))
-            .is_some()
+        let start = self.held.partition_point(|request| request.ticket < ticket);
+        let end = self
+            .held
+            .partition_point(|request| request.ticket <= ticket);
+        self.held.drain(start..end);
+        start < end
     }
 
     /// Returns whether all requests are answered.
@@ -86,17 +96,24 @@ impl Requests {
     }
 
     /// Returns the next requests for the current leader, and marks them as sent. Returns `None` if there are none, or
-    /// if the window is full.
-    pub fn take_unsent(&mut self, now: Instant) -> Option<ForwardedRequests> {
+    /// if the window or the link is full.
+    pub fn take_unsent(
+        &mut self,
+        congestion: &mut Congestion,
+        now: Instant,
+    ) -> Option<ForwardedRequests> {
         let answered_count = self.answered_count;
         let request_at = |position: usize| &self.in_flight[position - answered_count];
         let size_at = |position| {
             let request = request_at(position);
             request.payload.size_with(&request.key)
         };
-        let positions = self
-            .window
-            .fill(answered_count + self.in_flight.len(), size_at, now);
+        let positions = self.window.fill(
+            answered_count + self.in_flight.len(),
+            size_at,
+            congestion,
+            now,
+        );
         (!positions.is_empty()).then(|| ForwardedRequests {
             first: positions.start as u64 + 1,
             requests: positions
@@ -130,8 +147,10 @@ impl Requests {
             .expect("only requests in flight are committed");
         self.answered_count += 1;
         self.window.acknowledge(self.answered_count);
-        // The client may have given up, in which case the channel is closed.
-        let _ = request.reply.send(offset);
+        if let Some(reply) = request.reply {
+            // The client may have given up, in which case the channel is closed.
+            let _ = reply.send(offset);
+        }
     }
 
     fn first_sequence_number(&self) -> u64 {
@@ -173,13 +192,25 @@ mod tests {
     }
 
     #[test]
+    fn large_message_is_withdrawn_with_all_its_parts() {
+        let mut requests = Requests::default();
+        requests.hold("a".into(), Payload::Msg(1.into()));
+        let (ticket, _) = requests.hold("a".into(), Payload::Msg("x".repeat(100_000).into()));
+        requests.hold("a".into(), Payload::Msg(2.into()));
+        assert!(requests.withdraw(ticket));
+        requests.release();
+        assert_eq!(in_flight_numbers(&requests), [1, 2]);
+    }
+
+    #[test]
     fn request_is_sent_once_to_each_leader() {
         let mut requests = Requests::default();
         let (_, mut offset_receiver) = requests.hold("a".into(), Payload::Msg(1.into()));
         requests.hold("a".into(), Payload::Msg(2.into()));
         requests.release();
         let take_unsent_range = |requests: &mut Requests| {
-            let forwarded_requests = requests.take_unsent(Instant::now())?;
+            let now = Instant::now();
+            let forwarded_requests = requests.take_unsent(&mut Congestion::new(now), now)?;
             Some((forwarded_requests.first, forwarded_requests.requests.len()))
         };
         assert_eq!(take_unsent_range(&mut requests), Some((1, 2)));

@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use tokio::time::Instant;
 
+use crate::hardened::congestion::Congestion;
+
 /// The maximum number of unacknowledged items. A node catches up by this many entries per round trip, so half as many
 /// would miss the 10,000 per second that `DESIGN.md` promises. Larger batches keep both nodes from other work for longer.
 pub const MAX_ITEMS: usize = 4000;
@@ -44,17 +46,19 @@ impl Window {
         self.in_flight.len() >= MAX_ITEMS || self.bytes_in_flight >= MAX_BYTES
     }
 
-    /// Marks as many items before the position `end` as sent as the window allows, and returns their positions.
-    /// `size_at` returns the bytes of the item at a position.
+    /// Marks as many items before the position `end` as sent as the window and the link's `congestion` allow, and
+    /// returns their positions. `size_at` returns the bytes of the item at a position.
     pub fn fill(
         &mut self,
         end: usize,
         size_at: impl Fn(usize) -> usize,
+        congestion: &mut Congestion,
         now: Instant,
     ) -> Range<usize> {
         let start = self.next();
-        while self.next() < end && !self.is_full() {
+        while self.next() < end && !self.is_full() && !congestion.is_full() {
             let bytes = size_at(self.next());
+            congestion.add(bytes, now);
             self.bytes_in_flight += bytes;
             self.in_flight.push_back(SentItem {
                 bytes,
@@ -94,7 +98,15 @@ mod tests {
         let now = Instant::now();
         for (size, count) in [(1, MAX_ITEMS), (MAX_BYTES / 4, 4), (3 * MAX_BYTES, 1)] {
             let mut window = Window::default();
-            let fill = |window: &mut Window| window.fill(usize::MAX, |_| size, now);
+            // Each new link has room for some items, so only the window ends the loop.
+            let fill = |window: &mut Window| {
+                let start = window.next();
+                while !window
+                    .fill(usize::MAX, |_| size, &mut Congestion::new(now), now)
+                    .is_empty()
+                {}
+                start..window.next()
+            };
             assert_eq!(fill(&mut window), 0..count);
             assert!(fill(&mut window).is_empty());
             window.acknowledge(1);

@@ -98,6 +98,21 @@ pub struct AppendEntries {
     /// also needs that node's acknowledgement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joining: bool,
+    /// What the leader had of an earlier leader's journal when it took over. It is sent until the receiver has answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) inherited: Option<Prefix>,
+    /// The number of the receiver's latest request in the leader's journal. It is sent only while entries are waiting
+    /// for their turn, because otherwise a request's entry acknowledges it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) latest_request: Option<u64>,
+}
+
+/// The first `len` entries in the journal of the leader of `epoch`. That journal only grew during the epoch, so two
+/// prefixes of one epoch agree up to the length of the shorter one.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Prefix {
+    pub epoch: u64,
+    pub len: usize,
 }
 
 impl AppendEntries {

@@ -22,9 +22,10 @@ fn challenge() -> Challenge {
             max_latency: Duration::MAX,
             ..Limits::of_quorum(nodes)
         }),
+        // The odd messages go to key 7, and are more than one poll returns. This key is in the same shard.
         write_and_read: Some(|number| WriteAndRead {
-            write: json!({"type": "send", "key": "7", "msg": number}),
-            read: json!({"type": "poll", "offsets": {"7": 0}}),
+            write: json!({"type": "send", "key": "8", "msg": number}),
+            read: json!({"type": "poll", "offsets": {"8": 0}}),
         }),
         ..Challenge::new(env!("CARGO_PKG_NAME"), workload::Kafka, steps)
     }

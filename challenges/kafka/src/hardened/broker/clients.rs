@@ -3,7 +3,7 @@
 //! A *committed message* has been replicated and has its final offset. A *committed offset* is a different concept: it
 //! records how far consumers have processed a log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use glomers::prelude::*;
@@ -12,10 +12,14 @@ use tokio::time::Instant;
 
 use super::Broker;
 use crate::hardened::journal::Payload;
-use crate::hardened::placement;
+use crate::hardened::{placement, window};
 
 /// The maximum number of messages per key in a poll reply.
 const MAX_POLL_MESSAGES: usize = 1000;
+
+/// The maximum size of all messages in a poll reply, unless it has only one. It equals a window, so a consumer can keep
+/// up with a shard. A larger reply would keep the node from its peers for longer.
+const MAX_POLL_BYTES: usize = window::MAX_BYTES;
 
 /// Identifies a pending request. Pass the ticket to [`Broker::withdraw`] to cancel the request.
 #[derive(Clone, Copy, Debug)]
@@ -53,20 +57,33 @@ impl Broker {
     }
 
     /// Returns the committed messages that this node has for each key, starting at the key's offset in `start_offsets`.
-    /// A key is omitted if there are no messages to return.
+    /// A key is omitted if there are no messages to return. The keys take turns until the reply is full, so that a long
+    /// log does not crowd out the others.
     pub fn poll(
         &self,
         start_offsets: &BTreeMap<Rc<str>, u64>,
     ) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
-        let read_log = |(key, start): (&Rc<str>, &u64)| {
-            let journal = &self.shards[self.shard_of(key)].journal;
-            let messages = journal
-                .read(key, *start, MAX_POLL_MESSAGES)?
-                .into_iter()
-                .map(|(offset, msg)| (offset, msg.clone()));
-            Some((key.clone(), messages.collect()))
-        };
-        start_offsets.iter().filter_map(read_log).collect()
+        let mut logs: BTreeMap<Rc<str>, Vec<(u64, Value)>> = BTreeMap::new();
+        let mut turns: VecDeque<_> = start_offsets
+            .iter()
+            .map(|(key, start)| (key, *start))
+            .collect();
+        let mut bytes = 0;
+        while let Some((key, offset)) = turns.pop_front() {
+            let Some(msg) = self.shards[self.shard_of(key)].journal.read(key, offset) else {
+                continue;
+            };
+            bytes += msg.to_string().len();
+            if bytes > MAX_POLL_BYTES && !logs.is_empty() {
+                break;
+            }
+            let log = logs.entry(key.clone()).or_default();
+            log.push((offset, msg.into_owned()));
+            if log.len() < MAX_POLL_MESSAGES {
+                turns.push_back((key, offset + 1));
+            }
+        }
+        logs
     }
 
     /// Returns the highest committed offset that this node has for `key`.

@@ -10,6 +10,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Broker;
+use crate::hardened::congestion;
+use crate::hardened::journal::Entry;
 use crate::hardened::leadership::Member;
 
 /// The lag limit on a network without latency, like Kafka's `replica.lag.time.max.ms`. It allows for two
@@ -21,7 +23,43 @@ pub const MIN_LAG_LIMIT: Duration = Duration::from_millis(600);
 /// if most nodes really have crashed.
 const MINORITY_PENALTY: Duration = Duration::from_millis(1700);
 
+/// A batch with this many bytes may be late because of its size. It is twice what a link gathers in 100 ms under the load
+/// of challenge 5b, because a node whose ordinary batches are late is slow. It is well below the congestion limit, which
+/// several batches may fill together.
+const BULK_BYTES: usize = congestion::MIN_LIMIT / 4;
+
+/// The most that a backoff adds to the lag limit. It suffices for links of 10 kB/s. More would put the failover bound of
+/// 10 s at risk.
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
+
+/// How long a backoff lasts. A burst that outlasts it costs another takeover. A longer time would delay the failover
+/// from a real crash for longer after the burst.
+const BACKOFF_DURATION: Duration = Duration::from_secs(30);
+
+/// A temporary addition to the lag limit, after a leader was deposed although it was only busy.
+#[derive(Clone, Copy, Debug)]
+pub struct TakeoverBackoff {
+    delay: Duration,
+    ends_at: Instant,
+}
+
 impl Broker {
+    /// Handles `entries` from a deposed leader. If they are large, they have probably held up its answers, and would
+    /// hold up those of its successor too. So this node allows for twice their delay from now on.
+    pub(super) fn back_off_if_busy(&mut self, node: usize, entries: &[Entry], now: Instant) {
+        let bytes: usize = entries
+            .iter()
+            .map(|entry| entry.payload.size_with(&entry.key))
+            .sum();
+        let delay = MAX_BACKOFF.min(2 * self.links[node].delay(now));
+        if bytes >= BULK_BYTES && self.backoff.is_none_or(|backoff| backoff.delay <= delay) {
+            self.backoff = Some(TakeoverBackoff {
+                delay,
+                ends_at: now + BACKOFF_DURATION,
+            });
+        }
+    }
+
     /// Measures the quorum delay, and notes which peers lag.
     pub(super) fn review_peers(&mut self, now: Instant) {
         // The average keeps one lucky round trip from lowering the limit. A node's link to itself has no delay.
@@ -39,7 +77,9 @@ impl Broker {
             // For its peers, this node may be the one that lags.
             self.links[self.me.node].note_lag(now);
         }
-        let lag_limit = self.lag_limit();
+        self.backoff.take_if(|backoff| backoff.ends_at <= now);
+        // A backoff lets a late peer keep its roles, but must not make it steady enough to gain new ones.
+        let lag_limit = self.lag_limit_without_backoff();
         for link in self
             .other_links()
             .filter(|link| link.delay(now) > lag_limit)
@@ -50,6 +90,11 @@ impl Broker {
 
     /// Returns how far a peer may fall behind.
     pub(super) fn lag_limit(&self) -> Duration {
+        self.lag_limit_without_backoff()
+            + self.backoff.map_or(Duration::ZERO, |backoff| backoff.delay)
+    }
+
+    fn lag_limit_without_backoff(&self) -> Duration {
         MIN_LAG_LIMIT + 2 * self.quorum_delay
     }
 

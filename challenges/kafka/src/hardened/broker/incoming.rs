@@ -93,12 +93,16 @@ impl Broker {
         if append.epoch < leadership.epoch {
             // Send the current record, from which the sender learns that it is deposed.
             self.links[node].schedule_record(shard_index, now);
+            self.back_off_if_busy(node, &append.entries, now);
             return;
         }
         if append.epoch != leadership.epoch || leadership.leader != sender {
             return;
         }
         let was_full = shard.requests.window.is_full();
+        if let Some(number) = append.latest_request {
+            shard.requests.window.acknowledge(number as usize);
+        }
         for entry in &append.entries {
             if entry.origin == self.me {
                 shard.requests.window.acknowledge(entry.number as usize);

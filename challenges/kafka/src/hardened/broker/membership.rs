@@ -163,9 +163,20 @@ impl Broker {
     ) -> Option<Leadership> {
         let lag_limit = self.lag_limit();
         let journal_len = self.shards[shard_index].journal.len();
-        self.shards[shard_index]
-            .leader_mut()?
-            .track_len(journal_len, lag_limit, now);
+        let Shard {
+            role: Role::Leader(leader),
+            journal,
+            ..
+        } = &mut self.shards[shard_index]
+        else {
+            return None;
+        };
+        // Followers are compared with each other, so a backlog that all of them are working through counts against none.
+        leader.track_len(
+            leader.replicated_len(self.min_in_sync, journal),
+            lag_limit,
+            now,
+        );
         for member in self.other_required_members(shard_index) {
             if !self.has_restarted(member) && !self.keeps_up(shard_index, member, now) {
                 self.links[member.node].note_lag(now);

@@ -24,6 +24,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use self::detector::TakeoverBackoff;
 use self::state::{Event, RecentKeys};
 use crate::Settings;
 use crate::hardened::journal::{CommittedEntry, Entry};
@@ -48,6 +49,8 @@ pub struct Broker {
     links: Vec<Link>,
     /// How long a quorum took to answer this node, as of the last review.
     quorum_delay: Duration,
+    /// The current addition to the lag limit, if there is one.
+    backoff: Option<TakeoverBackoff>,
     proposals: VecDeque<Proposal>,
     review_at: Instant,
     /// Whether this node has restarted, and has not yet logged that it is back in sync.
@@ -72,6 +75,7 @@ impl Broker {
             shards: (0..node_count).map(|_| Shard::new()).collect(),
             links: Vec::new(),
             quorum_delay: Duration::ZERO,
+            backoff: None,
             proposals: VecDeque::new(),
             review_at: Instant::now(),
             is_recovering: false,

@@ -6,6 +6,7 @@ use tokio::time::Instant;
 
 use super::Broker;
 use super::detector::MIN_LAG_LIMIT;
+use crate::hardened::leadership::Member;
 use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
 use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
@@ -41,8 +42,14 @@ impl Broker {
                 .leaderships
                 .extend(record.map(|record| (shard_index, record)));
         }
-        for (shard_index, shard) in self.shards.iter_mut().enumerate() {
-            shard.add_pending_data(shard_index, node, link, &mut batch, now);
+        for shard_index in (link.first_shard..self.shards.len()).chain(0..link.first_shard) {
+            let had_room = !link.congestion.is_full();
+            self.shards[shard_index].add_pending_data(shard_index, node, link, &mut batch, now);
+            if had_room && link.congestion.is_full() {
+                // Further data waits for this batch's acknowledgement, and the other shards then go first.
+                link.schedule_request_by(now, now);
+                link.first_shard = (shard_index + 1) % self.shards.len();
+            }
         }
         let wants_ack = !batch.appended.is_empty()
             || !batch.forwarded.is_empty()
@@ -67,13 +74,19 @@ impl Broker {
     pub(super) fn retransmit_lost_data(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
         if let Some(since) = link.waiting_since() {
-            link.probe_if_overdue(since + link.round_trip(), now);
+            // Congestion control needs probes on a stalled link, however long its round trips usually take.
+            let usual_wait = if link.congestion.is_stalled() {
+                Duration::ZERO
+            } else {
+                link.round_trip()
+            };
+            link.probe_if_overdue(since + usual_wait, now);
         }
         for shard in &mut self.shards {
             let (window, allowance) = match (&mut shard.role, &shard.leadership) {
                 (Role::Leader(leader), _) => (&mut leader.progress[node].window, Duration::ZERO),
                 (Role::Follower(_), Some(record)) if record.leader.node == node => {
-                    // The entry that acknowledges a request may have to wait for its own window.
+                    // The leader may hold back the entry that acknowledges a request.
                     (&mut shard.requests.window, BACKGROUND_SEND_DELAY)
                 }
                 _ => continue,
@@ -108,16 +121,36 @@ impl Shard {
         };
         match &mut self.role {
             Role::Leader(leader) => {
-                if leader.add_unsent_data(shard_index, node, leadership, &self.journal, batch, now)
-                {
+                let follower = Member {
+                    node,
+                    incarnation: link.incarnation,
+                };
+                let Some(append) = leader.take_unsent(
+                    follower,
+                    leadership,
+                    &self.journal,
+                    &mut link.congestion,
+                    now,
+                ) else {
+                    return;
+                };
+                let progress = &leader.progress[node];
+                if !append.entries.is_empty() && progress.window.is_full() {
+                    // Further entries wait for the acknowledgement, which makes it urgent.
                     link.schedule_request_by(now, now);
                 }
+                if !progress.knows(leadership) {
+                    batch.leaderships.push((shard_index, leadership.clone()));
+                }
+                batch.appended.push((shard_index, append));
             }
             Role::Follower(follower) if leadership.leader.node == node => {
                 if let Some(ack) = follower.take_ack(leadership, &self.journal) {
                     batch.acks.push((shard_index, ack));
                 }
-                if let Some(forwarded_requests) = self.requests.take_unsent(now) {
+                if let Some(forwarded_requests) =
+                    self.requests.take_unsent(&mut link.congestion, now)
+                {
                     batch.forwarded.push((shard_index, forwarded_requests));
                 }
             }

@@ -114,7 +114,10 @@ impl Broker {
             pending: journal
                 .tail()
                 .iter()
-                .filter(|entry| *entry.key == *key && matches!(entry.payload, Payload::Msg(_)))
+                .filter(|entry| {
+                    *entry.key == *key
+                        && matches!(entry.payload, Payload::Msg(_) | Payload::Joined { .. })
+                })
                 .count(),
             consumed: journal.consumed(key),
             ..self.empty_log(shard.leadership.as_ref(), nodes)

@@ -18,13 +18,15 @@ use tokio::time::Instant;
 use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
-use crate::hardened::wire::{Ack, AppendEntries};
+use crate::hardened::wire::{Ack, AppendEntries, Prefix};
 
 /// The state of a follower in one epoch.
 #[derive(Debug, Default)]
 pub struct Follower {
     /// How many entries of the journal are known to match the leader's.
-    matched: usize,
+    pub(super) matched: usize,
+    /// What this node had of the previous leader's journal. It is compared with the new leader's first batch.
+    inherited: Option<Prefix>,
     /// The batches that have overtaken an earlier one, by their start and end positions.
     early_batches: BTreeMap<(usize, usize), AppendEntries>,
     /// Whether the leader has sent a batch since this follower's last acknowledgement.
@@ -37,9 +39,10 @@ pub struct Follower {
 
 impl Follower {
     /// Creates the follower state for a new epoch, in which only committed entries are sure to match.
-    pub fn new(journal: &Journal) -> Self {
+    pub fn new(journal: &Journal, inherited: Option<Prefix>) -> Self {
         Self {
             matched: journal.high_water_mark(),
+            inherited,
             ..Self::default()
         }
     }
@@ -76,6 +79,12 @@ impl Shard {
         };
         let journal = &mut self.journal;
         follower.owes_ack = true;
+        if let (Some(own), Some(leaders)) = (follower.inherited.take(), append.inherited)
+            && own.epoch == leaders.epoch
+        {
+            // The acknowledgement tells the leader not to send the entries that both have from its predecessor.
+            follower.matched = follower.matched.max(own.len.min(leaders.len));
+        }
         follower
             .early_batches
             .insert((append.from, append.end_position()), append);
@@ -175,6 +184,8 @@ mod tests {
             entries: (from..end).map(entry).collect(),
             committed: 0,
             joining,
+            inherited: None,
+            latest_request: None,
         }
     }
 
@@ -182,7 +193,10 @@ mod tests {
     fn follower_with_old_tail() -> Shard {
         let mut shard = sole_in_sync_follower();
         shard.append_from_leader(batch(0, 4, true), FOLLOWER, 2);
-        shard.role = Role::Follower(Follower::new(&shard.journal));
+        shard.role = Role::Follower(Follower::new(
+            &shard.journal,
+            Some(Prefix { epoch: 7, len: 4 }),
+        ));
         shard
     }
 
@@ -200,6 +214,21 @@ mod tests {
                 (shard.journal.len(), shard.journal.high_water_mark()),
                 (len, end)
             );
+        }
+    }
+
+    #[test]
+    fn tail_matches_without_being_sent_only_as_far_as_both_have_it_from_one_leader() {
+        for (epoch, len, matched) in [(7, 3, 3), (7, 6, 4), (6, 3, 0)] {
+            let mut shard = follower_with_old_tail();
+            let append = AppendEntries {
+                base: 6,
+                committed: 6,
+                inherited: Some(Prefix { epoch, len }),
+                ..batch(0, 0, true)
+            };
+            let committed_entries = shard.append_from_leader(append, FOLLOWER, 2);
+            assert_eq!(committed_entries.len(), matched);
         }
     }
 

@@ -6,21 +6,24 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::{Role, Shard, is_sufficient_pair};
+use crate::hardened::congestion::Congestion;
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::window::Window;
-use crate::hardened::wire::{Ack, AppendEntries, Batch};
+use crate::hardened::wire::{Ack, AppendEntries, Prefix};
 
 /// The state of a leader.
 #[derive(Debug)]
 pub struct Leader {
     /// The length of the journal when this leader took over.
     epoch_start: usize,
+    /// What this leader had of the previous leader's journal.
+    inherited: Option<Prefix>,
     /// When this leader took over.
     pub took_over_at: Instant,
-    /// The length that the journal had one lag limit ago, or at the takeover if that is later.
+    /// How many entries enough replicas to commit had one lag limit ago, or at the takeover if that is later.
     due_len: usize,
-    /// The lengths that the journal has had since then, oldest first.
+    /// The lengths that they have reached since then, oldest first.
     recent_lens: VecDeque<(Instant, usize)>,
     /// The replication progress of each node, by node index. The element at the leader's own index is unused.
     pub progress: Vec<Progress>,
@@ -42,27 +45,51 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Returns whether entries may be sent. Unless nothing is committed yet, the follower must first say where to start.
-    fn accepts_entries(&self, journal: &Journal) -> bool {
-        let knows_start = self.acked_version.is_some() || journal.high_water_mark() == 0;
-        knows_start && !self.window.is_full()
+    /// Returns whether the follower has acknowledged `leadership`.
+    pub fn knows(&self, leadership: &Leadership) -> bool {
+        self.acked_version >= Some(leadership.version)
     }
 }
 
 impl Leader {
     /// Creates the leader state for a new epoch.
-    pub fn new(journal: &Journal, node_count: usize, now: Instant) -> Self {
+    pub fn new(
+        journal: &Journal,
+        inherited: Option<Prefix>,
+        node_count: usize,
+        now: Instant,
+    ) -> Self {
         Self {
             epoch_start: journal.len(),
+            inherited,
             took_over_at: now,
-            due_len: journal.len(),
+            due_len: journal.high_water_mark(),
             recent_lens: VecDeque::new(),
             progress: vec![Progress::default(); node_count],
             joining: BTreeMap::new(),
         }
     }
 
-    /// Records the journal's current length, which followers must reach within `lag_limit`.
+    /// Returns whether entries may be sent to `follower`. If it may have some already, it must first say where to start.
+    fn accepts_entries(&self, follower: usize, journal: &Journal) -> bool {
+        let progress = &self.progress[follower];
+        let is_new_journal = self.epoch_start == 0 && journal.high_water_mark() == 0;
+        (progress.acked_version.is_some() || is_new_journal) && !progress.window.is_full()
+    }
+
+    /// Returns how many entries are stored on at least `replica_count` nodes, including this leader.
+    pub fn replicated_len(&self, replica_count: usize, journal: &Journal) -> usize {
+        let mut lens: Vec<usize> = self
+            .progress
+            .iter()
+            .map(|progress| progress.window.acked())
+            .chain([journal.len()])
+            .collect();
+        lens.sort_unstable();
+        lens[lens.len() - replica_count].max(journal.high_water_mark())
+    }
+
+    /// Records a length that followers must reach within `lag_limit`.
     pub fn track_len(&mut self, len: usize, lag_limit: Duration, now: Instant) {
         if self.recent_lens.back().is_none_or(|(_, last)| *last < len) {
             self.recent_lens.push_back((now, len));
@@ -75,7 +102,7 @@ impl Leader {
         }
     }
 
-    /// Returns whether `follower` has acknowledged, in this epoch, every entry that is older than the lag limit.
+    /// Returns whether `follower` has acknowledged, in this epoch, every entry that is due.
     pub fn has_caught_up(&self, follower: usize) -> bool {
         let progress = &self.progress[follower];
         progress.acked_version.is_some() && progress.window.acked() >= self.due_len
@@ -87,60 +114,56 @@ impl Leader {
         self.joining.get(&member).is_some_and(|len| acked >= *len)
     }
 
-    /// Adds to `batch` the next entries for the follower `node`. The record and the high-water mark are small, so every
-    /// batch carries them until they are acknowledged.
-    ///
-    /// Returns whether the entries have filled the window, which makes their acknowledgement urgent.
-    pub fn add_unsent_data(
+    /// Returns the next entries for `follower`, or `None` if it has been sent everything. The version and the high-water
+    /// mark are small, so every batch carries them until they are acknowledged.
+    pub fn take_unsent(
         &mut self,
-        shard_index: usize,
-        node: usize,
+        follower: Member,
         leadership: &Leadership,
         journal: &Journal,
-        batch: &mut Batch,
+        congestion: &mut Congestion,
         now: Instant,
-    ) -> bool {
-        let progress = &mut self.progress[node];
+    ) -> Option<AppendEntries> {
         let size_at = |position| {
             let entry = journal.entry(position);
             entry.payload.size_with(&entry.key)
         };
-        let end = if progress.accepts_entries(journal) {
+        let end = if self.accepts_entries(follower.node, journal) {
             journal.len()
         } else {
             0
         };
-        let positions = progress.window.fill(end, size_at, now);
-        let has_entries = !positions.is_empty();
+        let progress = &mut self.progress[follower.node];
+        let positions = progress.window.fill(end, size_at, congestion, now);
         let committed = journal.high_water_mark();
-        let knows_version = progress.acked_version >= Some(leadership.version);
-        if !has_entries && progress.committed_acked >= committed && knows_version {
-            return false;
-        }
-        if !knows_version {
-            batch.leaderships.push((shard_index, leadership.clone()));
-        }
-        let append = AppendEntries {
+        let has_news = positions.start < journal.len()
+            || progress.committed_acked < committed
+            || !progress.knows(leadership);
+        has_news.then(|| AppendEntries {
             version: leadership.version,
             epoch: leadership.epoch,
             base: self.epoch_start,
             from: positions.start,
-            entries: journal.entries(positions).to_vec(),
+            entries: journal.entries(positions.clone()).to_vec(),
             committed,
             joining: !self.joining.is_empty(),
-        };
-        batch.appended.push((shard_index, append));
-        has_entries && progress.window.is_full()
+            inherited: self.inherited.filter(|_| progress.acked_version.is_none()),
+            latest_request: journal
+                .latest_request(follower)
+                .filter(|_| positions.end < journal.len()),
+        })
     }
 
     /// Records an acknowledgement of this epoch. Returns whether entries have been waiting for it.
     pub fn record_ack(&mut self, follower: usize, ack: &Ack, journal: &Journal) -> bool {
+        let was_blocked = !self.accepts_entries(follower, journal);
         let progress = &mut self.progress[follower];
-        let was_blocked = !progress.accepts_entries(journal);
         progress.window.acknowledge(ack.position);
         progress.committed_acked = progress.committed_acked.max(ack.committed);
         progress.acked_version = progress.acked_version.max(Some(ack.version));
-        was_blocked && progress.accepts_entries(journal) && progress.window.next() < journal.len()
+        was_blocked
+            && progress.window.next() < journal.len()
+            && self.accepts_entries(follower, journal)
     }
 }
 
@@ -204,7 +227,7 @@ mod tests {
 
     /// Creates a leader with an empty journal. Follower 1 has acknowledged version 0 of the leadership record.
     fn idle_leader() -> Leader {
-        let mut leader = Leader::new(&Journal::default(), 2, Instant::now());
+        let mut leader = Leader::new(&Journal::default(), None, 2, Instant::now());
         leader.progress[1].acked_version = Some(0);
         leader
     }
@@ -224,22 +247,25 @@ mod tests {
 
     #[test]
     fn caught_up_follower_is_sent_only_newer_leadership_records() {
-        let mut batch = Batch::default();
-        let mut add_unsent = |record| {
-            idle_leader().add_unsent_data(
-                0,
-                1,
-                record,
-                &Journal::default(),
-                &mut batch,
-                Instant::now(),
-            );
-            !batch.appended.is_empty()
+        let now = Instant::now();
+        let follower = Member {
+            node: 1,
+            incarnation: 1,
+        };
+        let unsent_version = |record| {
+            idle_leader()
+                .take_unsent(
+                    follower,
+                    record,
+                    &Journal::default(),
+                    &mut Congestion::new(now),
+                    now,
+                )
+                .map(|append| append.version)
         };
         let current_record = Leadership::initial(0, 2, 2);
         let new_record = current_record.with_in_sync(current_record.in_sync.clone());
-        assert!(!add_unsent(&current_record));
-        assert!(add_unsent(&new_record));
-        assert_eq!(batch.leaderships, [(0, new_record)]);
+        assert_eq!(unsent_version(&current_record), None);
+        assert_eq!(unsent_version(&new_record), Some(1));
     }
 }

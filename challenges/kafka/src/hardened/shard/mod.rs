@@ -15,6 +15,7 @@ pub use leader::{Leader, Progress};
 use crate::hardened::journal::Journal;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::requests::Requests;
+use crate::hardened::wire::Prefix;
 
 /// One node's state for a shard.
 #[derive(Debug)]
@@ -74,10 +75,15 @@ impl Shard {
         if is_new_epoch {
             // Mark all unanswered requests as unsent, so that they are sent to the new leader.
             self.requests.rewind();
+            let len = match &self.role {
+                Role::Leader(_) => self.journal.len(),
+                Role::Follower(follower) => follower.matched,
+            };
+            let inherited = epoch.map(|epoch| Prefix { epoch, len });
             self.role = if new_record.leader == me {
-                Role::Leader(Leader::new(&self.journal, node_count, now))
+                Role::Leader(Leader::new(&self.journal, inherited, node_count, now))
             } else {
-                Role::Follower(Follower::new(&self.journal))
+                Role::Follower(Follower::new(&self.journal, inherited))
             };
         } else if let Role::Leader(leader) = &mut self.role {
             // `joining` holds the nodes that are about to become in-sync replicas. Remove those that now are in sync.

@@ -83,6 +83,13 @@ pub struct SimulatedCluster {
     pub cut_links: Vec<(usize, usize)>,
     /// How late each node's messages to its peers are.
     pub send_delays: Vec<Duration>,
+    /// The bytes per second that each link carries, or `None` if there is no limit.
+    pub bandwidth: Option<f64>,
+    /// Whether all links from a node share its bandwidth.
+    pub has_shared_uplinks: bool,
+    /// When each link, as a `(sender, receiver)` pair, will have carried the batches that are queued on it.
+    busy_until: BTreeMap<(usize, usize), Instant>,
+    pub sent_bytes: usize,
     /// How many entries have been sent to each node, including those that were lost.
     pub entries_sent_to: Vec<usize>,
     pub largest_batch_bytes: usize,
@@ -130,6 +137,10 @@ impl SimulatedCluster {
             network: Vec::new(),
             cut_links: Vec::new(),
             send_delays: vec![Duration::ZERO; node_count],
+            bandwidth: None,
+            has_shared_uplinks: false,
+            busy_until: BTreeMap::new(),
+            sent_bytes: 0,
             entries_sent_to: vec![0; node_count],
             largest_batch_bytes: 0,
             lin_kv_records: (0..node_count).map(initial_record).collect(),
@@ -198,9 +209,11 @@ impl SimulatedCluster {
             for (_, append) in &batch.appended {
                 self.entries_sent_to[to] += append.entries.len();
             }
+            self.sent_bytes += json.len();
+            let delay = self.send_delays[node] + self.transmit(node, to, json.len());
             for arrives_at in self.arrival_times() {
                 self.network.push(InFlightMessage {
-                    arrives_at: arrives_at + self.send_delays[node],
+                    arrives_at: arrives_at + delay,
                     from: node,
                     to,
                     json: json.clone(),
@@ -216,6 +229,17 @@ impl SimulatedCluster {
                 reply: None,
             });
         }
+    }
+
+    /// Queues a batch on its link, and returns how long the link takes until it has carried the batch.
+    fn transmit(&mut self, from: usize, to: usize, bytes: usize) -> Duration {
+        let Some(bandwidth) = self.bandwidth else {
+            return Duration::ZERO;
+        };
+        let link = (from, if self.has_shared_uplinks { from } else { to });
+        let busy_until = self.busy_until.entry(link).or_insert(self.now);
+        *busy_until = self.now.max(*busy_until) + Duration::from_secs_f64(bytes as f64 / bandwidth);
+        *busy_until - self.now
     }
 
     fn deliver_messages(&mut self) {

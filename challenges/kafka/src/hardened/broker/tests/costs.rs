@@ -24,6 +24,26 @@ fn displayed_state_has_only_the_most_recent_keys() {
 }
 
 #[test]
+fn poll_is_limited_in_bytes_but_returns_a_message_of_any_size() {
+    let now = Instant::now();
+    let mut broker = Broker::new(0, 1, Settings::default().for_nodes(1));
+    broker.start(1, now);
+    for (key, count, bytes) in [("a", 9, 200_000), ("b", 9, 200_000), ("c", 2, 1_100_000)] {
+        for _ in 0..count {
+            broker.submit(key.into(), Payload::Msg("x".repeat(bytes).into()), now);
+        }
+    }
+    let counts = |keys: &[&str]| {
+        let offsets = keys.iter().map(|key| ((*key).into(), 0)).collect();
+        Vec::from_iter(broker.poll(&offsets).values().map(Vec::len))
+    };
+    assert_eq!(counts(&["a"]), [5]);
+    assert_eq!(counts(&["a", "b"]), [3, 2]);
+    assert_eq!(counts(&["c"]), [1]);
+    assert_eq!(counts(&["a", "c"]), [1]);
+}
+
+#[test]
 fn unreachable_peer_gets_its_backlog_only_when_it_answers() {
     let mut n0 = SingleBroker::start(0, 3);
     for key in (0..100).map(|key| key.to_string()) {

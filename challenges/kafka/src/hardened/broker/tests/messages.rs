@@ -40,6 +40,8 @@ fn batch_with_entry(epoch: u64) -> Batch {
         entries: vec![entry],
         committed: 0,
         joining: false,
+        inherited: None,
+        latest_request: None,
     };
     Batch {
         appended: vec![(0, appended)],

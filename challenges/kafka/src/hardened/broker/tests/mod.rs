@@ -3,10 +3,12 @@
 //! The simulated network loses, duplicates, delays and reorders messages far more often than a real network does. This
 //! affects both the messages between brokers and the replies from Maelstrom's `lin-kv` service. Nodes are also
 //! partitioned and killed. Module [`cluster`] simulates the brokers and their network, module [`faults`] injects the
-//! faults, and module [`checks`] asserts the invariants. Module [`scenarios`] gives that cluster one fault at a time.
+//! faults, and module [`checks`] asserts the invariants. Module [`scenarios`] gives that cluster one fault at a time,
+//! and module [`bursts`] more data than its links can carry.
 //!
 //! Modules [`costs`], [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
+mod bursts;
 mod checks;
 mod cluster;
 mod costs;

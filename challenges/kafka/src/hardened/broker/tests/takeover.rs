@@ -241,6 +241,8 @@ fn restarted_node_logs_once_that_no_shard_lacks_a_replica() {
             entries: Vec::new(),
             committed: 0,
             joining,
+            inherited: None,
+            latest_request: None,
         };
         let batch = Batch {
             leaderships: vec![(shard, record.clone())],
