@@ -109,6 +109,15 @@ impl Challenge {
         with_options(self.load().rate(RATE), options.unwrap_or_default())
     }
 
+    /// Returns a light load under which the nodes need each other.
+    pub(super) fn shared_load(&self, node_count: usize) -> Load {
+        if let Some(loads) = self.queue_loads {
+            with_options(self.light_load(), loads.shared).concurrency(20 * node_count)
+        } else {
+            self.light_load().concurrency(2 * node_count)
+        }
+    }
+
     pub(super) fn client_requests(&self) -> impl Iterator<Item = RequestSpec> {
         self.workload
             .requests()

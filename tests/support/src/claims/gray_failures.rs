@@ -5,7 +5,6 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
 use eddy_harness::steering::Command;
 
-use super::challenge::with_options;
 use super::lasting_fault::{BEGINS_AT, ENDS_AT, GRACE, assert_serve};
 use super::slow_node::DelayingHost;
 use super::table::{GRAY_FAILURE_HEADINGS, rows};
@@ -95,11 +94,7 @@ fn simulate(
             ));
         }
     }
-    let load = if let Some(loads) = challenge.queue_loads {
-        with_options(challenge.light_load(), loads.shared).concurrency(20 * nodes.len())
-    } else {
-        challenge.light_load().concurrency(2 * nodes.len())
-    };
+    let load = challenge.shared_load(nodes.len());
     let run = Simulation::new(seed)
         .node_count(nodes.len())
         .latency(Latency::constant(MAX_LATENCY / 2))

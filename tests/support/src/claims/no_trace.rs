@@ -72,7 +72,7 @@ fn simulate(challenge: &Challenge, fault: Option<Fault>, seed: Seed) -> Run {
     };
     let slow_node = (fault == Some(Fault::Slow)).then_some(&*nodes[0]);
     let mut host = DelayingHost::new(challenge.solution("hardened"), NODE_COUNT, slow_node, seed);
-    let load = challenge.light_load().concurrency(2 * NODE_COUNT);
+    let load = challenge.shared_load(NODE_COUNT);
     let run = Simulation::new(seed)
         .node_count(NODE_COUNT)
         .latency(Latency::constant(MAX_LATENCY / 2))
