@@ -37,9 +37,9 @@ pub enum Strategy {
     Heartbeats,
     /// Replace a hub that does not answer. Two stars can stay apart after a partition.
     Successor,
-    /// Survive restarts, replace a dead hub, and merge the stars when it returns.
+    /// Survive restarts, and gossip with the other leaves while the hub does not answer in time.
     Failover,
-    /// The hardened solution: scheduled batches, in a star whose hub can be replaced.
+    /// The hardened solution: a star with scheduled batches, and gossip while the hub does not answer in time.
     #[value(alias = "rounds")]
     Hardened,
 }

@@ -67,7 +67,7 @@ pub struct Sequel {
 pub const SEQUELS: [Sequel; 3] = [
     Sequel {
         path: "challenges/broadcast/FAILOVER.md",
-        run: "merge",
+        run: "stranded",
         step: "failover",
     },
     Sequel {

@@ -1,12 +1,14 @@
 //! Tests the last step of `FAILOVER.md`. The rules that a schedule of that page can show are in `../rules.toml`.
 
+use std::collections::BTreeMap;
 use std::iter;
 use std::time::Duration;
 
 use broadcast::strategy::Strategy;
-use eddy_harness::nemesis::{Fault, Kill, Pause, Target};
+use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Run, Swarm, for_seeds, ms, secs};
+use eddy_harness::simulation::{Swarm, for_seeds, ms, secs};
+use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload;
 use glomers::prelude::{Context, Value, json};
@@ -20,58 +22,57 @@ fn challenge_3d_meets_message_and_latency_targets() {
     for_seeds(1, |seed| {
         let run = cluster(seed, 25, Strategy::Failover).run(load());
         run.assert_valid();
-        assert!(run.messages_per_op() <= 1.35, "{}", run.messages_per_op());
+        assert!(run.messages_per_op() <= 1.5, "{}", run.messages_per_op());
         assert!(run.stable_latency(0.5) < ms(400));
         assert!(run.stable_latency(1.0) < ms(600));
     });
 }
 
-/// Returns the longest time for which a read missed an acknowledged value, among the 24 nodes other than n0.
-fn longest_delay_among_leaves(run: &Run) -> Duration {
-    let reads = reads(run, 25);
-    acknowledged_values(run, 25)
-        .iter()
-        .filter(|value| value.node > 0)
-        .flat_map(|value| {
-            reads
-                .iter()
-                .filter(|read| read.node > 0 && read.invoked_at > value.acked_at)
-                .filter(|read| !read.values.contains(&value.value))
-                .map(|read| read.invoked_at - value.acked_at)
-        })
-        .max()
-        .expect("some read misses a value")
-}
-
 #[test]
-fn dead_hub_delays_values_by_less_than_three_seconds() {
-    for_seeds(1, |seed| {
-        for strategy in [Strategy::Failover, Strategy::Hardened] {
-            // The seeds kill the hub at different points of a round.
-            let killed_at = secs(4) + ms(seed.0 % 10 * 40);
-            let run = cluster(seed, 25, strategy)
-                .nemesis(Kill::of(Target::Node(0)).between(killed_at, killed_at + secs(8)))
-                .run(load());
-            assert_eq!(run.kills(), 1);
-            let delay = longest_delay_among_leaves(&run);
-            eprintln!("{strategy:?}, {seed:?}: {delay:.2?}");
-            assert!(delay < secs(3), "{strategy:?}: {delay:?}");
-        }
+fn partitions_delay_values_between_connected_nodes_by_less_than_three_seconds() {
+    for_seeds(2, |seed| {
+        let run = cluster(seed, 25, Strategy::Failover)
+            .nemesis(Partition::any().every(secs(10)))
+            .run(load());
+        run.assert_valid();
+        assert!(run.net().dropped > 0, "the partition never cut anything");
+        let (max, cost) = (run.connected_latency(1.0), run.messages_per_op());
+        eprintln!("{seed:?}: max {max:?}, {cost:.2} msgs/op");
+        assert!(max < secs(3), "{max:?}");
     });
 }
 
-#[test]
-fn paused_hub_stalls_only_the_strategy_without_failover() {
+/// Asserts that a fault stalls values under the load of 3d with a successor, but not with gossip.
+fn assert_stalls_only_the_successor(fault: &[Command]) {
     let delay = |strategy| {
+        let commands = fault.iter().map(|command| ScheduledCommand {
+            at: secs(2),
+            command: command.clone(),
+        });
         let run = cluster(Seed(1), 25, strategy)
-            .nemesis(Pause::of(Target::Node(0)).between(secs(2), secs(10)))
-            .run(load().time_limit(secs(11)));
+            .commands(Schedule::new(commands))
+            .run(load().time_limit(secs(9)));
         run.assert_valid();
-        longest_delay_among_leaves(&run)
+        run.connected_latency(1.0)
     };
-    assert!(delay(Strategy::Simple) > secs(7));
+    assert!(delay(Strategy::Successor) > secs(5));
     assert!(delay(Strategy::Failover) < secs(3));
-    assert!(delay(Strategy::Hardened) < secs(3));
+}
+
+#[test]
+fn six_paused_nodes_stall_only_the_successor() {
+    let pauses = (0..6).map(|index| Command::Pause {
+        node: format!("n{index}"),
+    });
+    assert_stalls_only_the_successor(&Vec::from_iter(pauses));
+}
+
+#[test]
+fn broken_link_to_the_hub_stalls_only_the_successor() {
+    assert_stalls_only_the_successor(&[Command::Cut {
+        groups: vec![vec!["n0".to_owned()], vec!["n1".to_owned()]],
+        one_way: false,
+    }]);
 }
 
 #[test]
@@ -108,9 +109,16 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
     });
 }
 
-/// Starts the second of three nodes. The test plays the other two.
+/// The time between a node's ticks.
+const TURN: Duration = ms(350);
+
+/// Starts the second of six nodes, and runs it until just after its first heartbeat. The test plays the other nodes.
 fn start_n1() -> ControlledNode {
-    ControlledNode::start("n1", &["n0", "n1", "n2"], |cx| Strategy::Failover.node(cx)).unwrap()
+    let nodes = ["n0", "n1", "n2", "n3", "n4", "n5"];
+    let node = ControlledNode::start("n1", &nodes, |cx| Strategy::Failover.node(cx)).unwrap();
+    node.send("c1", json!({"type": "topology"}));
+    node.run_for(TURN + ms(10));
+    node
 }
 
 /// Returns a batch with the whole log of an incarnation.
@@ -118,14 +126,34 @@ fn first_batch(incarnation: u32, log: &[i64]) -> Value {
     json!({"type": "batch", "values": log, "end": log.len(), "ack": 0, "from": incarnation, "to": null})
 }
 
-/// Takes the node's output, and returns the last batch for `peer`.
-fn last_batch_to(peer: &str, node: &mut ControlledNode) -> Value {
+fn ask_with(log: &[i64]) -> Value {
+    let mut batch = first_batch(7, log);
+    batch["ask"] = json!(secs(1));
+    batch
+}
+
+fn answer_to(ask: &Value) -> Value {
+    let mut batch = first_batch(7, &[]);
+    batch["answer"] = ask["ask"].clone();
+    batch
+}
+
+/// Runs the node for `duration`, takes its output, and returns its last batch for each peer that has one.
+fn batches_after(duration: Duration, node: &mut ControlledNode) -> BTreeMap<String, Value> {
+    node.run_for(duration);
     iter::from_fn(|| node.next_line())
         .map(|line| serde_json::from_str::<Value>(&line).unwrap())
-        .filter(|message| message["dest"] == peer)
-        .last()
-        .expect("the node has written to the peer")["body"]
-        .take()
+        .filter(|message| message["body"]["type"] == "batch")
+        .map(|mut message| {
+            let peer = message["dest"].as_str().unwrap().to_owned();
+            (peer, message["body"].take())
+        })
+        .collect()
+}
+
+fn leaves_of(batches: &BTreeMap<String, Value>) -> Vec<&str> {
+    let peers = batches.keys().map(String::as_str);
+    peers.filter(|peer| *peer != "n0").collect()
 }
 
 #[test]
@@ -133,33 +161,47 @@ fn new_incarnation_gets_no_acknowledgement_of_the_old_log() {
     let mut node = start_n1();
     node.send("n0", first_batch(7, &[1, 2, 3]));
     node.send("n0", first_batch(8, &[4]));
-    node.run_for(ms(400));
-    assert_eq!(last_batch_to("n0", &mut node)["ack"], 1);
+    assert_eq!(batches_after(3 * TURN, &mut node)["n0"]["ack"], 1);
 }
 
 #[test]
-fn leaf_answers_a_later_node() {
+fn leaf_answers_at_once_and_passes_new_values_to_the_hub() {
     let mut node = start_n1();
     node.send("n0", first_batch(7, &[1]));
-    node.send("n2", first_batch(8, &[]));
-    node.run_for(ms(400));
-    assert_eq!(last_batch_to("n2", &mut node)["values"], json!([1]));
+    node.send("n2", ask_with(&[2]));
+    let batches = batches_after(ms(1), &mut node);
+    assert_eq!(batches["n2"]["answer"], json!(secs(1)));
+    assert_eq!(batches["n2"]["ask"], Value::Null);
+    assert_eq!(batches["n2"]["values"], json!([1, 2]));
+    assert_eq!(batches["n0"]["values"], json!([1, 2]));
 }
 
 #[test]
-fn busy_leaf_of_a_silent_hub_takes_over_and_serves_an_idle_node() {
+fn stranded_leaf_asks_all_leaves_and_then_its_partner_and_each_in_rotation() {
     let mut node = start_n1();
-    for value in 0..3 {
-        node.send("c1", json!({"type": "broadcast", "message": value}));
-        node.run_for(ms(400));
+    let mut batches = batches_after(3 * TURN, &mut node);
+    assert_eq!(leaves_of(&batches), ["n2", "n3", "n4", "n5"]);
+    node.send("n4", answer_to(&batches["n4"]));
+
+    let mut others = Vec::new();
+    for _ in 0..4 {
+        node.send("n3", answer_to(&batches["n3"]));
+        batches = batches_after(TURN, &mut node);
+        let leaves = leaves_of(&batches).into_iter();
+        others.extend(leaves.filter(|leaf| *leaf != "n3").map(str::to_owned));
     }
-    assert_eq!(last_batch_to("n2", &mut node)["values"], json!([0, 1, 2]));
+    others.sort();
+    assert_eq!(others, ["n2", "n4", "n5"]);
 }
 
 #[test]
-fn suspect_is_not_sent_the_backlog() {
+fn only_a_timely_answer_of_the_hub_ends_the_gossip() {
     let mut node = start_n1();
-    node.send("c1", json!({"type": "broadcast", "message": 1}));
-    node.run_for(secs(3));
-    assert_eq!(last_batch_to("n0", &mut node)["values"], json!([]));
+    let first_heartbeat = batches_after(ms(1), &mut node)["n0"].clone();
+    let second_heartbeat = batches_after(3 * TURN, &mut node)["n0"].clone();
+
+    node.send("n0", answer_to(&first_heartbeat));
+    assert_eq!(leaves_of(&batches_after(TURN, &mut node)).len(), 4);
+    node.send("n0", answer_to(&second_heartbeat));
+    assert_eq!(leaves_of(&batches_after(TURN, &mut node)).len(), 0);
 }

@@ -11,13 +11,9 @@ use glomers::prelude::*;
 /// One round plus two network hops of 100 ms each takes 550 ms, which leaves a margin of 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
-/// The time between a leaf's retries. A longer interval slows recovery from lost messages. If the interval were shorter
-/// than one round plus two hops, a leaf would resend values whose acknowledgement is still on its way.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The time between the batches of an idle leaf. With a longer interval, a restarted hub stays empty for longer. A
-/// shorter one costs messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
+/// The time between the batches of an idle leaf. With a longer interval, it notices a fault later. A shorter one costs
+/// messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -82,11 +78,6 @@ impl Link {
             self.received = self.received.max(batch.end);
             self.acked = self.acked.max(batch.ack);
         }
-    }
-
-    /// Returns whether we have sent the neighbor nothing within the last `interval`.
-    fn is_due(&self, interval: Duration) -> bool {
-        self.sent_at.is_none_or(|at| at.elapsed() >= interval)
     }
 }
 
@@ -162,15 +153,11 @@ impl MyNode {
         earlier_nodes(cx).next()
     }
 
-    /// Sends the hub a retry, an acknowledgement or a heartbeat, if one is due.
+    /// Sends the hub a heartbeat if one is due. Like any batch, it also retries and acknowledges.
     fn contact_hub(&self, cx: &Context) {
         let Some(hub) = self.hub(cx) else { return };
-        let interval = if self.has_unacked(hub) || self.link(hub).owes_ack {
-            RETRY_INTERVAL
-        } else {
-            HEARTBEAT_INTERVAL
-        };
-        if self.link(hub).is_due(interval) {
+        let sent_at = self.link(hub).sent_at;
+        if sent_at.is_none_or(|at| at.elapsed() >= HEARTBEAT_INTERVAL) {
             self.send(hub, cx);
         }
     }
@@ -205,9 +192,7 @@ impl MyNode {
     fn receive(&self, batch: Batch, cx: &Context) {
         let mut link = self.link(cx.sender());
         link.record(&batch, self.incarnation);
-        // A leaf always gets an answer. An empty answer gets none, or two idle nodes would never pause.
-        let is_from_leaf = later_nodes(cx).any(|node| **node == *cx.sender());
-        link.owes_ack |= is_from_leaf || !batch.values.is_empty();
+        link.owes_ack = true;
 
         for value in batch.values {
             self.learn(value);

@@ -1,6 +1,7 @@
 //! Step 3 of `FAILOVER.md`: a leaf suspects a hub that does not answer, and turns to the next node in the list.
 //!
-//! Nobody writes to a suspect again, so two stars can stay apart after a partition or a restart.
+//! Nobody writes to a suspect again, so two stars can stay apart after a partition or a restart. Each unreachable node
+//! costs a timeout, and one broken link can cut off a node that all other leaves can reach.
 
 use std::cell::RefMut;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,13 +12,9 @@ use glomers::prelude::*;
 /// One round plus two network hops of 100 ms each takes 550 ms, which leaves a margin of 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
-/// The time between a leaf's retries. A longer interval slows recovery from lost messages. If the interval were shorter
-/// than one round plus two hops, a leaf would resend values whose acknowledgement is still on its way.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The time between the batches of an idle leaf. With a longer interval, a restarted hub stays empty for longer. A
-/// shorter one costs messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
+/// The time between the batches of an idle leaf. With a longer interval, it notices a fault later. A shorter one costs
+/// messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a leaf waits for an answer before it suspects its hub. An answer takes up to one round plus two hops, or
 /// 550 ms. A timeout below that would make leaves abandon a healthy hub, and a longer one slows failover.
@@ -69,7 +66,7 @@ struct Link {
     owes_ack: bool,
     /// When we last sent the neighbor a batch.
     sent_at: Option<Instant>,
-    /// When we sent the first batch since we last heard from the neighbor.
+    /// When we sent the first batch that the neighbor has not answered.
     waiting_since: Option<Instant>,
 }
 
@@ -90,12 +87,7 @@ impl Link {
         }
     }
 
-    /// Returns whether we have sent the neighbor nothing within the last `interval`.
-    fn is_due(&self, interval: Duration) -> bool {
-        self.sent_at.is_none_or(|at| at.elapsed() >= interval)
-    }
-
-    /// Returns whether an answer is overdue. This is meaningful only for an earlier node, which answers every batch.
+    /// Returns whether an answer is overdue. This is meaningful only for a hub, which answers every batch.
     fn is_suspected(&self) -> bool {
         self.waiting_since
             .is_some_and(|since| since.elapsed() >= ANSWER_TIMEOUT)
@@ -174,15 +166,11 @@ impl MyNode {
         earlier_nodes(cx).find(|node| !self.link(node).is_suspected())
     }
 
-    /// Sends the hub a retry, an acknowledgement or a heartbeat, if one is due.
+    /// Sends the hub a heartbeat if one is due. Like any batch, it also retries and acknowledges.
     fn contact_hub(&self, cx: &Context) {
         let Some(hub) = self.hub(cx) else { return };
-        let interval = if self.has_unacked(hub) || self.link(hub).owes_ack {
-            RETRY_INTERVAL
-        } else {
-            HEARTBEAT_INTERVAL
-        };
-        if self.link(hub).is_due(interval) {
+        let sent_at = self.link(hub).sent_at;
+        if sent_at.is_none_or(|at| at.elapsed() >= HEARTBEAT_INTERVAL) {
             self.send(hub, cx);
         }
     }
@@ -219,9 +207,7 @@ impl MyNode {
         let mut link = self.link(cx.sender());
         link.record(&batch, self.incarnation);
         link.waiting_since = None;
-        // A leaf always gets an answer. An empty answer gets none, or two idle nodes would never pause.
-        let is_from_leaf = later_nodes(cx).any(|node| **node == *cx.sender());
-        link.owes_ack |= is_from_leaf || !batch.values.is_empty();
+        link.owes_ack = true;
 
         for value in batch.values {
             self.learn(value);

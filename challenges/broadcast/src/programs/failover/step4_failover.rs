@@ -1,17 +1,12 @@
-//! Step 4 of `FAILOVER.md`: the star of `simple.rs`, with restarts and failover.
+//! Step 4 of `FAILOVER.md`: the star of `simple.rs`, with restarts, and with gossip wherever the star fails.
 //!
-//! Every node logs every value, so any node can be the *hub*. Each start of a node is a new *incarnation*, and a node that
-//! sees a neighbor's incarnation change sends its whole log again. Idle leaves send *heartbeats*, so that no restart goes
-//! unnoticed.
+//! Each start of a node is a new *incarnation*, and a node that sees a neighbor's incarnation change sends its whole log
+//! again. The hub is never replaced. A leaf that gets no timely answer from it is *stranded*, and exchanges values with the
+//! other leaves until it gets one.
 //!
-//! A leaf *suspects* a hub that does not answer, and turns to the next node in the list. A node that suspects all earlier
-//! nodes is a hub, so each side of a partition forms its own star. Nodes keep *probing* their suspects, and return to the
-//! first one that answers. The stars then merge.
-//!
-//! This design tolerates crashes, partitions, pauses, and lost, duplicated or reordered messages. Values are stored only
-//! in memory, so an acknowledged value is lost if all nodes that have it crash before they pass it on. Failover takes one
-//! or two timeouts for each unreachable node, and a node that can reach only the leaves of another hub may get no values
-//! until the network heals. Above 325 ms per hop, leaves can suspect a healthy hub, which costs messages.
+//! This design tolerates crashes, partitions, slow nodes, and lost, duplicated or reordered messages. Values are stored
+//! only in memory, so an acknowledged value is lost if all nodes that have it crash before they pass it on. Above 325 ms
+//! per hop, a healthy hub can look late, which costs many messages.
 
 use std::cell::RefMut;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,13 +17,9 @@ use glomers::prelude::*;
 /// One round plus two network hops of 100 ms each takes 550 ms, which leaves a margin of 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
-/// The time between a leaf's retries. A longer interval slows recovery from lost messages. If the interval were shorter
-/// than one round plus two hops, a leaf would resend values whose acknowledgement is still on its way.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The time between the batches of an idle leaf. With a longer interval, a restarted hub stays empty for longer. A
-/// shorter one costs messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
+/// The time between the batches of an idle leaf. With a longer interval, it notices a fault later. A shorter one costs
+/// messages: each heartbeat of 24 leaves, with its answers, adds 0.024 msgs/op to challenge 3d.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a leaf waits for an answer before it suspects its hub. An answer takes up to one round plus two hops, or
 /// 550 ms. A timeout below that would make leaves abandon a healthy hub, and a longer one slows failover.
@@ -65,6 +56,10 @@ pub struct Batch {
     from: u32,
     /// The receiver's incarnation as the sender knows it, or `None` if the batch assumes nothing about the receiver.
     to: Option<u32>,
+    /// The sender's clock, if it wants an answer.
+    ask: Option<Duration>,
+    /// The `ask` that this batch answers.
+    answer: Option<Duration>,
 }
 
 /// What a node knows about its exchange with one neighbor.
@@ -76,11 +71,13 @@ struct Link {
     acked: usize,
     /// How many values of the neighbor's log we have received.
     received: usize,
-    /// Whether we have yet to answer a batch that the neighbor has sent.
-    owes_ack: bool,
+    /// The neighbor's latest `ask`, until we answer it.
+    ask: Option<Duration>,
+    /// When the neighbor last answered in time.
+    answered_at: Option<Instant>,
     /// When we last sent the neighbor a batch.
     sent_at: Option<Instant>,
-    /// When we sent the first batch since we last heard from the neighbor.
+    /// When we sent the first batch that the neighbor has not answered.
     waiting_since: Option<Instant>,
 }
 
@@ -101,12 +98,7 @@ impl Link {
         }
     }
 
-    /// Returns whether we have sent the neighbor nothing within the last `interval`.
-    fn is_due(&self, interval: Duration) -> bool {
-        self.sent_at.is_none_or(|at| at.elapsed() >= interval)
-    }
-
-    /// Returns whether an answer is overdue. This is meaningful only for an earlier node, which answers every batch.
+    /// Returns whether an answer is overdue. This is meaningful only for a hub, which answers every batch.
     fn is_suspected(&self) -> bool {
         self.waiting_since
             .is_some_and(|since| since.elapsed() >= ANSWER_TIMEOUT)
@@ -149,11 +141,16 @@ impl Node for MyNode {
 
     async fn background(&self, cx: &Context) {
         cx.wait_for_cluster().await;
-        loop {
+        // With the same first turn, stranded nodes would all ask the same leaves at the same time.
+        let first_turn = cx.rng().random_range(0..cx.nodes().len());
+        for turn in first_turn.. {
             cx.sleep(ROUND).await;
-            self.probe_suspects(cx);
             self.contact_hub(cx);
-            self.send_round(cx);
+            match self.hub(cx) {
+                None => self.send_round(cx),
+                Some(hub) if self.link(hub).is_suspected() => self.ask_leaves(turn, cx),
+                Some(_) => {}
+            }
         }
     }
 }
@@ -181,49 +178,38 @@ impl MyNode {
         }
     }
 
-    /// Returns the first earlier node that we do not suspect. If there is none, this node is a hub itself.
+    /// Returns the hub, or `None` if this node is the hub.
     fn hub<'a>(&self, cx: &'a Context) -> Option<&'a NodeId> {
-        earlier_nodes(cx).find(|node| !self.link(node).is_suspected())
+        cx.nodes().first().filter(|hub| hub.as_ref() != cx.id())
     }
 
-    /// Asks each suspect that would be a better hub than ours for an answer.
-    fn probe_suspects(&self, cx: &Context) {
-        // A probe carries no values, because the backlog for a dead node grows forever.
-        let probe = Batch {
-            values: Vec::new(),
-            end: 0,
-            ack: 0,
-            from: self.incarnation,
-            to: None,
-        };
-        let hub = self.hub(cx);
-        for suspect in earlier_nodes(cx).take_while(|&node| Some(node) != hub) {
-            let mut link = self.link(suspect);
-            if link.is_due(RETRY_INTERVAL) {
-                cx.send(suspect, &probe);
-                link.sent_at = Some(Instant::now());
-            }
-        }
-    }
-
-    /// Sends the hub a retry, an acknowledgement or a heartbeat, if one is due.
+    /// Sends the hub a heartbeat if one is due. Like any batch, it also retries and acknowledges.
     fn contact_hub(&self, cx: &Context) {
         let Some(hub) = self.hub(cx) else { return };
-        let interval = if self.has_unacked(hub) || self.link(hub).owes_ack {
-            RETRY_INTERVAL
-        } else {
-            HEARTBEAT_INTERVAL
-        };
-        if self.link(hub).is_due(interval) {
+        let sent_at = self.link(hub).sent_at;
+        if sent_at.is_none_or(|at| at.elapsed() >= HEARTBEAT_INTERVAL) {
             self.send(hub, cx);
         }
     }
 
-    /// Answers the later nodes that have written to us. A hub also writes to those that may be missing values.
+    /// Writes to each leaf that is waiting for an answer, or may be missing values.
     fn send_round(&self, cx: &Context) {
-        let is_hub = self.hub(cx).is_none();
-        for leaf in later_nodes(cx) {
-            if self.link(leaf).owes_ack || (is_hub && self.has_unacked(leaf)) {
+        for leaf in cx.peers() {
+            if self.link(leaf).ask.is_some() || self.has_unacked(leaf) {
+                self.send(leaf, cx);
+            }
+        }
+    }
+
+    /// Asks the partner and the leaf whose turn it is, or all leaves if there is no partner.
+    fn ask_leaves(&self, turn: usize, cx: &Context) {
+        let leaves = &cx.peers()[1..];
+        let partner = leaves.iter().position(|leaf| {
+            let answered_at = self.link(leaf).answered_at;
+            answered_at.is_some_and(|at| at.elapsed() < ANSWER_TIMEOUT)
+        });
+        for (index, leaf) in leaves.iter().enumerate() {
+            if partner.is_none_or(|partner| index == partner) || index == turn % leaves.len() {
                 self.send(leaf, cx);
             }
         }
@@ -239,24 +225,38 @@ impl MyNode {
             ack: link.received,
             from: self.incarnation,
             to: link.incarnation,
+            ask: (self.hub(cx).is_some() && link.ask.is_none()).then(|| cx.wall_clock()),
+            answer: link.ask.take(),
         };
         cx.send(peer, &batch);
-        link.owes_ack = false;
         link.sent_at = Some(Instant::now());
         link.waiting_since.get_or_insert_with(Instant::now);
     }
 
-    /// Stores a neighbor's values, and records its acknowledgement.
+    /// Stores a neighbor's values, and records its acknowledgement. A leaf answers an ask at once.
     fn receive(&self, batch: Batch, cx: &Context) {
         let mut link = self.link(cx.sender());
         link.record(&batch, self.incarnation);
-        link.waiting_since = None;
-        // A leaf always gets an answer. An empty answer gets none, or two idle nodes would never pause.
-        let is_from_leaf = later_nodes(cx).any(|node| **node == *cx.sender());
-        link.owes_ack |= is_from_leaf || !batch.values.is_empty();
+        link.ask = batch.ask;
+        if let Some(asked_at) = batch.answer
+            && cx.wall_clock().abs_diff(asked_at) < ANSWER_TIMEOUT
+        {
+            link.waiting_since = None;
+            link.answered_at = Some(Instant::now());
+        }
+        drop(link);
 
+        let length = self.log.borrow().len();
         for value in batch.values {
             self.learn(value);
+        }
+        let Some(hub) = self.hub(cx) else { return };
+        if batch.ask.is_some() {
+            self.send(cx.sender(), cx);
+            // The asker cannot reach the hub, but perhaps we can.
+            if self.log.borrow().len() > length && !self.link(hub).is_suspected() {
+                self.send(hub, cx);
+            }
         }
     }
 
@@ -271,16 +271,4 @@ impl MyNode {
             links.entry(peer.into()).or_default()
         })
     }
-}
-
-/// Returns the nodes before this one in the node list, which is the same on all nodes.
-fn earlier_nodes(cx: &Context) -> impl Iterator<Item = &NodeId> {
-    cx.nodes()
-        .iter()
-        .take_while(|node| node.as_ref() != cx.id())
-}
-
-/// Returns the nodes after this one in the node list.
-fn later_nodes(cx: &Context) -> impl Iterator<Item = &NodeId> {
-    cx.nodes().iter().skip(earlier_nodes(cx).count() + 1)
 }
