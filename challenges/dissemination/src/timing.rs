@@ -31,7 +31,7 @@ pub(crate) const STARTUP: Duration = Duration::from_millis(600);
 /// The time between the exchanges of a stranded node while new values keep coming. A value waits for up to two of them.
 ///
 /// With less, a partition of 25 nodes can cost more than 4 msgs/op. With more, values can take more than 2 s.
-pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(350);
+pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);
 
 /// How long a stranded node keeps that pace after its last new value. It must cover the time in which the value spreads.
 pub(crate) const ACTIVE: Duration = Duration::from_secs(1);

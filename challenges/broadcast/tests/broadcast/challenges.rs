@@ -50,12 +50,12 @@ const SWIFT: Targets = Targets {
 };
 
 impl Targets {
-    /// Asserts that the run costs at most `factor` times the target.
+    /// Asserts that the run costs at most `factor` times the target, which has two decimal places.
     fn assert_message_cost(&self, run: &Run, factor: f64) {
         let cost = run.messages_per_op();
         eprintln!("{}: {cost:.3} messages per op", self.profile);
         assert!(
-            cost <= factor * self.messages_per_op,
+            cost < factor * self.messages_per_op + 0.005,
             "{cost} messages per op"
         );
     }
