@@ -40,12 +40,11 @@ impl Rtt {
 
     /// Returns how long to wait for a reply before it counts as overdue.
     pub(crate) fn timeout(&self) -> Duration {
-        let timeout = self.shortest() + self.allowance();
-        // A few samples say little about the spread.
-        if self.recent.len() < RECENT_SAMPLES / 2 {
-            timeout.max(INITIAL_TIMEOUT)
-        } else {
-            timeout
+        match self.recent.len() {
+            0 => INITIAL_TIMEOUT,
+            // A few samples say little about the spread.
+            1..4 => self.shortest() + self.allowance() + SLACK,
+            _ => self.shortest() + self.allowance(),
         }
     }
 

@@ -17,7 +17,7 @@ pub(crate) const SLACK: Duration = Duration::from_millis(150);
 /// With less, random latencies look like faults. With more, a hub that is seconds late can look healthy.
 pub(crate) const MAX_ALLOWANCE: Duration = Duration::from_secs(1);
 
-/// How long to wait for a reply, at least, until some round trips have been measured.
+/// How long to wait for a reply if no round trip has been measured yet.
 ///
 /// With less, the nodes of a busy machine all ping each other when they start. With more, a fault that begins with
 /// the cluster is noticed later.
@@ -31,7 +31,7 @@ pub(crate) const STARTUP: Duration = Duration::from_millis(600);
 /// The time between the exchanges of a stranded node while new values keep coming. A value waits for up to two of them.
 ///
 /// With less, a partition of 25 nodes can cost more than 4 msgs/op. With more, values can take more than 2 s.
-pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);
+pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(450);
 
 /// How long a stranded node keeps that pace after its last new value. It must cover the time in which the value spreads.
 pub(crate) const ACTIVE: Duration = Duration::from_secs(1);

@@ -5,6 +5,7 @@
 //! | when | the node asks |
 //! |---|---|
 //! | a link raises its alarm | that neighbor, until it answers in time |
+//! | a peer pings it while the hub is idle | the hub, which may have failed this node too |
 //! | its hub does not answer in time | also its peers, until the hub does ([`stranded`]) |
 //! | its hub reports a leaf that does not answer | that leaf, which may be idle and so unaware of the fault |
 //! | a value that a peer has offered does not arrive | that peer ([`offers`]) |
@@ -29,10 +30,6 @@ use offers::Offers;
 use requests::{Kind, Requests, answer, lacked_by};
 use stranded::Stranded;
 
-/// How many leaves a hub asks to help its silent ones, on each retry. With fewer, more retries pass until a helper has a
-/// working link. With more, a partition costs more messages.
-const HELPER_COUNT: usize = 3;
-
 /// One node's part in the repairs.
 pub(crate) struct Repair {
     me: usize,
@@ -47,7 +44,7 @@ pub(crate) struct Repair {
     /// The version up to which the hub should have held everything when it was last asked.
     confirmed_version: u64,
     /// The number of helpers that this hub has asked, which selects the next ones.
-    helper_count: usize,
+    helper_position: usize,
 }
 
 struct Silence {
@@ -80,7 +77,7 @@ impl Repair {
             silent: BTreeMap::new(),
             stranded: None,
             confirmed_version: 0,
-            helper_count: 0,
+            helper_position: 0,
         }
     }
 
@@ -113,6 +110,13 @@ impl Repair {
             }
         }
         if sync.ask.is_some() {
+            if let Some(hub) = state.hub
+                && sync.holds.is_none()
+                && !state.is_stranded
+                && !state.links[&hub].expects_round()
+            {
+                self.ask(hub, state, now);
+            }
             let is_served = !state.is_stranded
                 && state
                     .hub
@@ -125,8 +129,8 @@ impl Repair {
             self.receive_answer(from, timestamp, sync, state, now);
         }
         for &leaf in &sync.unreached {
-            if leaf != self.me && leaf < self.node_count {
-                self.ask(leaf, state, now);
+            if leaf != self.me && leaf < self.node_count && !self.requests.is_waiting_for(leaf) {
+                self.requests.ask(leaf, Kind::Help, Vec::new(), state, now);
             }
         }
     }
@@ -156,14 +160,18 @@ impl Repair {
             }
             return;
         };
-        let mut must_complete = request.kind == Kind::Complete || state.links.contains_key(&from);
+        let mut must_continue =
+            matches!(request.kind, Kind::Help | Kind::Complete) || state.links.contains_key(&from);
         if let Some(stranded) = &mut self.stranded
             && self.peers.contains(&from)
         {
-            stranded.on_answer(from, sync.served);
-            must_complete |= stranded.is_partner(from);
+            let is_first_partner = stranded.on_answer(from, sync.served, now);
+            must_continue |= stranded.is_partner(from);
+            if is_first_partner && request.kind == Kind::Ping {
+                self.requests.ask(from, Kind::Once, Vec::new(), state, now);
+            }
         }
-        if must_complete && request.leaves_a_gap(sync, &state.logs) {
+        if must_continue && request.leaves_a_gap(sync, &state.logs) {
             if let Some(link) = state.links.get_mut(&from) {
                 link.mark_sent(&state.logs);
             }
@@ -175,13 +183,19 @@ impl Repair {
                 self.offers.postpone(now);
             }
             let runs = lacked_by(sync, &state.logs);
-            self.requests.ask(from, Kind::Complete, runs, state, now);
+            let kind = match request.kind {
+                Kind::Complete => Kind::Complete,
+                _ => Kind::Once,
+            };
+            self.requests.ask(from, kind, runs, state, now);
         }
     }
 
     /// Sends the messages that are due.
     pub(crate) fn poll<T: Item>(&mut self, state: &mut State<T>, now: Instant) {
         let mut unreached = Vec::new();
+        // All other leaves help a leaf that has just fallen silent. After that, they take turns.
+        let mut helper_count = 1;
         for peer in self.requests.expire(state.rtt.timeout(), now) {
             if let Some(stranded) = &mut self.stranded {
                 stranded.on_silence(peer);
@@ -194,13 +208,16 @@ impl Repair {
             self.silent.insert(peer, Silence { since, retry_at });
             if Some(peer) != state.hub {
                 unreached.push(peer);
+                if since == now {
+                    helper_count = self.node_count;
+                }
             } else if !state.is_stranded {
                 state.is_stranded = true;
                 self.stranded = Some(Stranded::new(self.me, self.confirmed_version, now));
             }
         }
         if !unreached.is_empty() {
-            self.ask_for_help(&unreached, state);
+            self.ask_for_help(&unreached, helper_count, state);
         }
 
         let due = self.neighbors_to_ask(state).filter(|&(_, at)| at <= now);
@@ -270,17 +287,17 @@ impl Repair {
             .ask(peer, Kind::Complete, Vec::new(), state, now);
     }
 
-    /// Tells some of this hub's other leaves to ask the `unreached` ones.
-    fn ask_for_help<T: Item>(&mut self, unreached: &[usize], state: &mut State<T>) {
+    /// Tells up to `count` of this hub's other leaves to ask the `unreached` ones.
+    fn ask_for_help<T: Item>(&mut self, unreached: &[usize], count: usize, state: &mut State<T>) {
         let neighbors = state.links.keys();
         let helpers = Vec::from_iter(neighbors.filter(|node| !self.silent.contains_key(node)));
-        for _ in 0..HELPER_COUNT.min(helpers.len()) {
-            self.helper_count += 1;
+        for _ in 0..count.min(helpers.len()) {
+            self.helper_position += 1;
             let request = Sync {
                 unreached: unreached.to_vec(),
                 ..Sync::default()
             };
-            let helper = *helpers[self.helper_count % helpers.len()];
+            let helper = *helpers[self.helper_position % helpers.len()];
             let message = Gossip::of(Vec::new()).with_sync(request);
             state.outbox.push((helper, message));
         }

@@ -34,8 +34,10 @@ pub(super) struct Request {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Ping,
-    /// One ask and its answer.
+    /// One ask and its answer, unless the peer is a neighbor or the partner.
     Once,
+    /// One ask, and a second that carries what the peer lacks. Many nodes may help one leaf, so none sends it everything.
+    Help,
     /// As many asks as it takes until neither node lacks anything.
     Complete,
 }

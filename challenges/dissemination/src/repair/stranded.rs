@@ -7,7 +7,8 @@
 //!   The nodes on one side of a partition choose the same partner, so a value reaches them all in two turns.
 //! - The other peer changes every turn. It connects nodes that have different partners, and finds the end of a fault.
 //!
-//! If the partner fails too, the node pings everybody again.
+//! If the partner fails too, the node pings everybody again. Without a partner it repeats that while the cluster is quiet,
+//! because an idle peer would not notice a fault, and so would never ping this node.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -62,8 +63,13 @@ impl Stranded {
         self.last_new_value_at = now;
     }
 
-    /// Records a timely answer.
-    pub(super) fn on_answer(&mut self, peer: usize, is_served: bool) {
+    /// Records a timely answer. Returns whether the node has just found a partner, which it should ask at once. That
+    /// counts as a turn.
+    pub(super) fn on_answer(&mut self, peer: usize, is_served: bool, now: Instant) -> bool {
+        let is_first = self.partner.is_none();
+        if is_first {
+            self.last_turn_at = Some(now);
+        }
         let candidate = Some(Candidate {
             is_served,
             node: Reverse(peer),
@@ -73,6 +79,7 @@ impl Stranded {
             self.on_silence(peer);
         }
         self.partner = self.partner.max(candidate);
+        is_first
     }
 
     /// Records that a peer has not answered in time.
@@ -110,19 +117,17 @@ impl Stranded {
             .read_runs(state.logs.starts_since(self.shared_version));
         self.shared_version = state.logs.version();
         self.last_turn_at = Some(now);
-        let asks = if std::mem::take(&mut self.pings_all) {
+        let is_alone = self.partner.is_none() && now > self.last_new_value_at + ACTIVE;
+        let (kind, receivers) = if std::mem::take(&mut self.pings_all) || is_alone {
             let others = peers.iter().filter(|&&peer| Some(peer) != state.hub);
-            others.map(|&peer| (peer, Kind::Ping)).collect()
+            (Kind::Ping, others.copied().collect())
         } else {
             self.position = (self.position + 1) % peers.len();
-            let partner = self.partner.map(|partner| (partner.node.0, Kind::Complete));
-            Vec::from_iter(
-                partner
-                    .into_iter()
-                    .chain([(peers[self.position], Kind::Once)]),
-            )
+            let mut receivers = vec![peers[self.position]];
+            receivers.extend(self.partner.map(|partner| partner.node.0));
+            (Kind::Once, receivers)
         };
-        for (peer, kind) in asks {
+        for peer in receivers {
             if !requests.is_waiting_for(peer) {
                 requests.ask(peer, kind, runs.clone(), state, now);
             }

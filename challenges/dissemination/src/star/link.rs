@@ -306,6 +306,11 @@ impl Link {
         .min()
     }
 
+    /// Returns whether this leaf has been promised a round, so that it would soon notice a fault itself.
+    pub(crate) fn expects_round(&self) -> bool {
+        self.promised_at.is_some()
+    }
+
     /// Clears the alarm, because a comparison of the logs has begun. Returns the version up to which the peer should
     /// hold everything.
     pub(crate) fn clear_alarm(&mut self) -> u64 {

@@ -51,6 +51,10 @@ impl Cluster<i64> {
         }
     }
 
+    fn set_links(&mut self, works: fn(usize, usize) -> bool) {
+        self.is_lost = Box::new(move |_, from, to, _| !works(from, to));
+    }
+
     fn heal(&mut self) {
         self.restart_and_disconnect(&[], &[]);
         self.delays.fill(Duration::ZERO);
@@ -195,6 +199,42 @@ fn idle_node_without_a_link_to_the_hub_gets_a_value_within_two_seconds() {
         cluster.run_for(ms(1980));
         assert!(cluster.has_converged(), "{node_count} nodes");
     }
+}
+
+/// Returns an idle cluster in which only the links for which `works` holds carry messages.
+fn idle_cluster(node_count: usize, works: fn(usize, usize) -> bool) -> Cluster<i64> {
+    let mut cluster = Cluster::new(node_count, Windows::balanced(), 0);
+    cluster.has_anti_entropy = false;
+    cluster.load(secs(3), 0..node_count);
+    cluster.run_for(secs(10));
+    cluster.set_links(works);
+    cluster
+}
+
+#[test]
+fn idle_peer_that_joins_an_isolated_node_gets_its_value_within_two_seconds() {
+    let mut cluster = idle_cluster(25, |a, b| a != 1 && b != 1);
+    cluster.load(ms(20), 1..2);
+    cluster.run_for(secs(4));
+    cluster.set_links(|a, b| [1, 17].contains(&a) == [1, 17].contains(&b));
+    cluster.run_for(secs(2));
+    assert_eq!(cluster.data[17], cluster.data[1]);
+}
+
+#[test]
+fn value_passes_an_idle_relay_within_two_seconds_while_the_hub_is_dead() {
+    let mut cluster = idle_cluster(4, |a, b| a.min(b) > 0 && a.abs_diff(b) == 1);
+    cluster.load(ms(20), 1..2);
+    cluster.run_for(ms(1980));
+    assert!(cluster.agrees_without(&[0]));
+}
+
+#[test]
+fn idle_leaf_that_reaches_only_one_peer_gets_a_value_within_two_seconds() {
+    let mut cluster = idle_cluster(25, |a, b| a.max(b) != 24 || a.min(b) == 15);
+    cluster.load(ms(20), 1..2);
+    cluster.run_for(ms(1980));
+    assert!(cluster.has_converged());
 }
 
 /// The hub lacks the value, although the node that could pass it on has had it all along.
