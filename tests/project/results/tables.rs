@@ -160,7 +160,7 @@ pub fn first_command() -> String {
     let rows = Row::all_in(SIMULATED);
     let line = |label: &str, [one_file, hardened]: [[String; 3]; 2], result: &str| {
         let cells =
-            |[messages, median, max]: [String; 3]| format!("{messages:>8}{median:>8}{max:>7}");
+            |[messages, median, max]: [String; 3]| format!("{messages:>8}{median:>8}{max:>8}");
         let text = format!(
             "{label:<30}{}    {}  {result}",
             cells(one_file),
@@ -187,7 +187,7 @@ pub fn first_command() -> String {
     let limits = ["msgs_per_op", "median", "max"].map(|name| format!("≤ {}", limits[name]));
     [
         "```text\n",
-        &format!("{:<30}{:<27}hardened\n", "in simulation", "one file"),
+        &format!("{:<30}{:<28}hardened\n", "in simulation", "one file"),
         &line("test", [headings.clone(), headings], "result"),
         "...\n",
         &results("3d  25 nodes, 100 ms per hop", "broadcast-3d"),

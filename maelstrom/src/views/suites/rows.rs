@@ -119,7 +119,7 @@ mod tests {
         expect![[r#"
             suite         verdict  msgs/op           median ms    max ms            flags
             broadcast-3a  valid    0.00 (0)          –            –            met
-            broadcast-3e  valid    0.44 ≤ 20 (0.52)  755 ≤ 1000   1490 ≤ 2000  met  --profile frugal
+            broadcast-3e  valid    0.44 ≤ 20 (0.45)  755 ≤ 1000   1490 ≤ 2000  met  --profile frugal
 
             suite  verdict  msgs/op  median ms  max ms
             echo   valid    –        –          –       NOT MET

@@ -190,16 +190,16 @@ fn solutions_are_side_by_side_with_the_limits() {
         3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
         3d  25 nodes, 100 ms per hop      1.25     400     600        1.00     400     600  solved
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
-        3e  25 nodes, 100 ms per hop      0.52    1000    2000        0.52    1000    2000  solved
+        3e  25 nodes, 100 ms per hop      0.45    1000    2000        0.45    1000    2000  solved
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
         broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition               2.00     567    8765        2.00     567    1357  solved
-        broadcast-partition-frugal        2.00     567    8765        2.00     567    1357  solved
-        broadcast-pause                  11.50     567    8765       11.50     567    1357  solved
+        broadcast-partition               4.00    1000    3000        4.00    1000    3000  solved
+        broadcast-partition-frugal        4.00    2000    4000        4.00    2000    4000  solved
+        broadcast-pause                   6.00    1000    2000        6.00    1000    2000  solved
 
         Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a median latency of
-        400 ms (400). In broadcast-pause, its max was 1357 ms (8765).
+        400 ms (400). In 3c, its max was 1357 ms (8765).
         JSON:      store/suites/20270102T072724.364+0000.json
         More:      add -v (with make, ARGS=-v) for our own goals and more metrics
         Read:      challenges/broadcast/src/simple.rs and challenges/broadcast/README.md
@@ -230,13 +230,13 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
           The hardened solution, in simulation:
             msgs/op is 1.20, above our goal of 1.1
-        3e  25 nodes, 100 ms per hop   ✗ 25.00    1000    2000        0.52    1000    2000  NOT SOLVED
+        3e  25 nodes, 100 ms per hop   ✗ 25.00    1000    2000        0.45    1000    2000  NOT SOLVED
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
           The one-file solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
         broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition               2.00     567    8765        2.00     567    1357  solved
-        broadcast-partition-frugal        2.00     567    8765        2.00     567    1357  solved
+        broadcast-partition               4.00    1000    3000        4.00    1000    3000  solved
+        broadcast-partition-frugal        4.00    2000    4000        4.00    2000    4000  solved
         broadcast-pause                      –       –       –           –       –       –  skipped
             skipped: Maelstrom has no pause-first
 
