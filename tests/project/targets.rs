@@ -211,7 +211,8 @@ fn every_make_target_is_listed() {
 
 #[test]
 fn every_command_of_a_job_is_listed() {
-    let (commands, listed) = (commands_of_jobs(), listed_commands());
+    let commands = commands_of_jobs();
+    let listed = listed_commands();
     let missing = Vec::from_iter(commands.difference(&listed));
     assert!(
         missing.is_empty(),
@@ -221,7 +222,8 @@ fn every_command_of_a_job_is_listed() {
 
 #[test]
 fn every_listed_command_still_exists() {
-    let (commands, targets) = (commands_of_jobs(), make_targets());
+    let commands = commands_of_jobs();
+    let targets = make_targets();
     let mut outdated = listed_commands();
     outdated
         .retain(|command| !commands.contains(command) && target_of(command, &targets).is_none());

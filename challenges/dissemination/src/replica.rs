@@ -104,7 +104,11 @@ impl<T: Item> Replica<T> {
         }
 
         let link = state.links.get_mut(&from);
-        let head = gossip.batch.as_deref().filter(|_| link.is_some());
+        let head = if link.is_some() {
+            gossip.batch.as_deref()
+        } else {
+            None
+        };
         let sample = link
             .zip(head)
             .and_then(|(link, head)| link.receive(head, &carried, &state.logs, now))

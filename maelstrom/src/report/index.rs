@@ -330,9 +330,11 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
                     tr { td { "stable latency, " (name) } td.n { (ms) " ms" } }
                 }
             }
-            @for (name, quantile) in QUANTILES {
-                @if let Some(ms) = connected_latency(&edn, quantile).filter(|_| has_stopped_clock && !has_lost_values) {
-                    tr { td { "connected latency, " (name) } td.n { (ms) " ms" } }
+            @if has_stopped_clock && !has_lost_values {
+                @for (name, quantile) in QUANTILES {
+                    @if let Some(ms) = connected_latency(&edn, quantile) {
+                        tr { td { "connected latency, " (name) } td.n { (ms) " ms" } }
+                    }
                 }
             }
         }

@@ -29,7 +29,10 @@ impl SlowestValue {
     /// Reads the value from a results map. A run that lost values has none, because those would be slower.
     pub fn read(results: &Value) -> Option<SlowestValue> {
         let lost_count = value_at(results, "workload lost-count")?.as_number()?;
-        let fields = value_at(results, "workload slowest-value").filter(|_| lost_count == 0.0)?;
+        if lost_count != 0.0 {
+            return None;
+        }
+        let fields = value_at(results, "workload slowest-value")?;
         Some(SlowestValue {
             value: fields.get("value")?.to_string(),
             latency_ms: fields.get("latency-ms")?.as_number()?,
@@ -53,6 +56,9 @@ impl SuiteResult {
     /// unknown or the suite has a target for the stable one.
     pub fn shown(&self, metric: &Metric) -> Metric {
         let targeted = self.suite.targeted_metrics();
+        if targeted.contains(metric) {
+            return metric.clone();
+        }
         let is_known = |connected: &Metric| {
             let mut measured = self
                 .runs
@@ -65,7 +71,6 @@ impl SuiteResult {
         };
         metric
             .connected()
-            .filter(|_| !targeted.contains(metric))
             .filter(|connected| targeted.contains(connected) || is_known(connected))
             .unwrap_or_else(|| metric.clone())
     }

@@ -169,7 +169,12 @@ impl ReferenceRun {
             let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
-        let connected = |metric: Metric| rounded_value(metric.connected()?).filter(|_| has_faults);
+        let connected = |metric: Metric| {
+            if !has_faults {
+                return None;
+            }
+            rounded_value(metric.connected()?)
+        };
         ReferenceRun {
             seed: run.seed,
             correct: !run.has_bug(),

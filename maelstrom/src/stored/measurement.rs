@@ -223,8 +223,10 @@ impl Measurement {
     pub fn value(&self, metric: &Metric) -> Option<f64> {
         let value = |metric: &Metric| self.metrics.get(metric.name()).copied();
         // Without faults, a connected latency that an earlier release did not store is the stable one.
-        let equals_stable = || metric.is_connected() && !self.has_faults();
-        value(metric).or_else(|| value(&metric.plain()).filter(|_| equals_stable()))
+        match value(metric) {
+            None if metric.is_connected() && !self.has_faults() => value(&metric.plain()),
+            stored => stored,
+        }
     }
 }
 

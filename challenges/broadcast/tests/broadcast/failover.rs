@@ -36,7 +36,8 @@ fn partitions_delay_values_between_connected_nodes_by_less_than_three_seconds() 
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        let (max, cost) = (run.connected_latency(1.0), run.messages_per_op());
+        let max = run.connected_latency(1.0);
+        let cost = run.messages_per_op();
         eprintln!("{seed:?}: max {max:?}, {cost:.2} msgs/op");
         assert!(max < secs(3), "{max:?}");
     });

@@ -78,7 +78,10 @@ impl GroupHub {
 
     /// Returns the time of this hub's next exchange. The root has none, because its rounds carry its group's values.
     fn next_exchange_at(&self) -> Option<Instant> {
-        let since = self.pending_since.filter(|_| self.me != ROOT)?;
+        if self.me == ROOT {
+            return None;
+        }
+        let since = self.pending_since?;
         let after_last = |gap| {
             self.last_exchange_at
                 .map_or(since, |last| since.max(last + gap))

@@ -229,7 +229,7 @@ impl Link {
             self.owes_ack_since.get_or_insert(now);
         }
         self.hello_at = None;
-        let gap_at = self.gap_at.filter(|_| self.has_gap(logs));
+        let gap_at = self.open_gap_at(logs);
         self.early.insert(head.seq);
         self.set_received_count(self.received_count);
         self.expected.merge(carried);
@@ -284,11 +284,20 @@ impl Link {
 
     // Alarms
 
+    /// Returns when the gap opened, unless it has been filled.
+    fn open_gap_at<T: Item>(&self, logs: &Logs<T>) -> Option<Instant> {
+        if self.has_gap(logs) {
+            self.gap_at
+        } else {
+            None
+        }
+    }
+
     /// Returns when the two nodes must be assumed to be out of step, unless a message arrives first.
     pub(crate) fn alarm_at<T: Item>(&self, rtt: &Rtt, logs: &Logs<T>) -> Option<Instant> {
         // A missing message may only be late, or may have been overtaken.
         let grace = rtt.allowance() / 2;
-        let gap_at = self.gap_at.filter(|_| self.has_gap(logs));
+        let gap_at = self.open_gap_at(logs);
         let ack_overdue_at = self
             .unacked
             .front()

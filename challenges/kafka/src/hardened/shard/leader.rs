@@ -147,10 +147,16 @@ impl Leader {
             entries: journal.entries(positions.clone()).to_vec(),
             committed,
             joining: !self.joining.is_empty(),
-            inherited: self.inherited.filter(|_| progress.acked_version.is_none()),
-            latest_request: journal
-                .latest_request(follower)
-                .filter(|_| positions.end < journal.len()),
+            inherited: if progress.acked_version.is_none() {
+                self.inherited
+            } else {
+                None
+            },
+            latest_request: if positions.end < journal.len() {
+                journal.latest_request(follower)
+            } else {
+                None
+            },
         })
     }
 

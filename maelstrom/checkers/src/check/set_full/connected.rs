@@ -95,8 +95,10 @@ impl<'a> Cluster<'a> {
     /// Returns the node that performs a read, if its misses must be tracked separately. Without
     /// faults all clocks agree, so only the last miss of any reader matters.
     pub fn separate_reader(&self, read: &Operation) -> Option<usize> {
+        if !self.connectivity.has_faults() {
+            return None;
+        }
         self.node_of(read)
-            .filter(|_| self.connectivity.has_faults())
     }
 
     fn node_of(&self, entry: &Operation) -> Option<usize> {
@@ -135,7 +137,9 @@ impl<'a> Cluster<'a> {
                 });
                 result.sorted.push(latency);
                 let highest = result.slowest.as_ref().map(|slowest| slowest.latency);
-                if let Some(miss) = miss.filter(|_| latency > highest.unwrap_or_default()) {
+                if let Some(miss) = miss
+                    && latency > highest.unwrap_or_default()
+                {
                     let names = self.connectivity.nodes();
                     result.slowest = Some(SlowestElement {
                         element: element.value.clone(),

@@ -64,10 +64,12 @@ impl<'a> Row<'a> {
     /// Returns the metric in the column of `metric`. Under faults, a stable latency would only measure their length.
     fn shown(&self, metric: &Metric) -> Metric {
         let has_target = self.job.suite.targeted_metrics().contains(metric);
-        metric
-            .connected()
-            .filter(|_| self.has_stable_latency() && self.has_faults() && !has_target)
-            .unwrap_or_else(|| metric.clone())
+        match metric.connected() {
+            Some(connected) if self.has_stable_latency() && self.has_faults() && !has_target => {
+                connected
+            }
+            _ => metric.clone(),
+        }
     }
 
     fn is_part(&self) -> bool {
