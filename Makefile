@@ -195,11 +195,11 @@ pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadca
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test book -- --include-ignored --nocapture lesson_pictures lesson_code
 
 .PHONY: results
-results: ## Regenerates the tables of README.md and docs/, and the lessons' Maelstrom commands
+results: ## Regenerates the tables of README.md and the manual, and the lessons' Maelstrom commands
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
 .PHONY: manual
-manual: ## Regenerates the tables of commands, faults, limits and warnings in docs/
+manual: ## Regenerates the tables of commands, faults, limits and warnings in maelstrom/docs/
 	UPDATE_EXPECT=1 $(TESTS) workbench -- manual::
 
 .PHONY: frontier

@@ -76,7 +76,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         arguments: &[&raft_script.to_string_lossy()],
     };
 
-    // Each target is about two thirds of the speedup in `docs/benchmarks.md`, which is of the slowest machine that we
+    // Each target is about two thirds of the speedup in `maelstrom/docs/benchmarks.md`, which is of the slowest machine that we
     // measure on. A higher target would fail there by chance, and a lower one would hide a real slowdown.
     compare_speed(table, "3c, Go", go_3c, rounds, 65.0)?;
     let (real_time, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 6.0)?;

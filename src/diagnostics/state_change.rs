@@ -2,7 +2,7 @@
 //!
 //! A change is a JSON object that is merged into the previous state: objects are merged field by
 //! field, lists are appended, and any other value replaces the old one. A change cannot remove
-//! anything. The runtime and Eddy share this module, and `docs/live.md` documents the format.
+//! anything. The runtime and Eddy share this module, and `maelstrom/docs/live.md` documents the format.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -75,7 +75,7 @@ fn readme_is_up_to_date() {
 
 #[test]
 fn manual_is_up_to_date() {
-    for page in ["docs/install.md", "docs/performance.md"] {
+    for page in ["maelstrom/docs/install.md", "docs/performance.md"] {
         expect_file![root().join(page)].assert_eq(&regenerated(page));
     }
 }

@@ -1,4 +1,4 @@
-//! Limits on node output, command-line options and files. `make manual` copies them to `docs/eddy.md`.
+//! Limits on node output, command-line options and files. `make manual` copies them to `maelstrom/docs/eddy.md`.
 //!
 //! Each limit is far above what the Fly.io challenges need. It is also low enough that Eddy, the test harness, stays
 //! within 2 GB of address space when a run reaches the limit.
@@ -97,7 +97,7 @@ pub const SLOTS: Limit = Limit::Count(10_000);
 /// memory.
 pub const JOBS_PER_SECOND: Limit = Limit::Count(100_000);
 
-/// An upper limit. It is displayed in the format that `docs/eddy.md` uses, such as `32 MiB` or `2,000`.
+/// An upper limit. It is displayed in the format that `maelstrom/docs/eddy.md` uses, such as `32 MiB` or `2,000`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// A size in bytes. It must be a multiple of 1 MiB.

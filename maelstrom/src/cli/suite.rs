@@ -70,7 +70,7 @@ pub(super) struct SuiteOptions {
     #[arg(long, requires = "name")]
     exact: bool,
 
-    /// Read suites from this TOML file instead of using the built-in ones; docs/suites.md describes the format
+    /// Read suites from this TOML file instead of using the built-in ones; maelstrom/docs/suites.md describes the format
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 

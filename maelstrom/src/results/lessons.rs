@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn every_cause_is_one_that_the_manual_lists() {
-        let manual = include_str!("../../../docs/explanations.md");
+        let manual = include_str!("../../docs/explanations.md");
         for symptom in SECTIONS.iter().flat_map(|section| section.symptoms) {
             if let Symptom::Cause(name) = symptom {
                 assert!(manual.contains(&format!("`{name}`")), "{name}");

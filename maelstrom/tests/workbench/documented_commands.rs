@@ -24,9 +24,9 @@ const PAGES: [&str; 6] = [
     "README.md",
     "challenges/SETUP.md",
     "docs/basics.md",
-    "docs/guide.md",
-    "docs/install.md",
-    "docs/your-own-node.md",
+    "maelstrom/docs/guide.md",
+    "maelstrom/docs/install.md",
+    "maelstrom/docs/your-own-node.md",
 ];
 
 /// Eddy's exit code for bad arguments.

@@ -16,7 +16,7 @@ use crate::executable::isolated_eddy;
 
 fn page_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../docs")
+        .join("docs")
         .join(name)
 }
 
@@ -226,6 +226,9 @@ fn every_file_of_a_stored_run_is_listed() {
         let path = entry.unwrap().path();
         let slash = if path.is_dir() { "/" } else { "" };
         let name = format!("`{}{slash}`", path.file_name().unwrap().display());
-        assert!(table.contains(&name), "docs/eddy.md does not list {name}");
+        assert!(
+            table.contains(&name),
+            "maelstrom/docs/eddy.md does not list {name}"
+        );
     }
 }

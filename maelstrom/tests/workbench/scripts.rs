@@ -423,7 +423,7 @@ fn starter_commands_on_a_mac_are_those_of_the_guide() {
     ] {
         assert!(printed.contains(command), "{command}: {printed}");
         assert!(
-            include_str!("../../../docs/guide.md").contains(command),
+            include_str!("../../docs/guide.md").contains(command),
             "{command}"
         );
     }

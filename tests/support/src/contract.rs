@@ -1,6 +1,6 @@
 //! Checks over a run's record that Eddy kept the contract of Maelstrom's clients, in every phase.
 //!
-//! The rules are those of "What a node may rely on" in `docs/your-own-node.md`.
+//! The rules are those of "What a node may rely on" in `maelstrom/docs/your-own-node.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,7 @@
 //!
 //! An audit observes a run while it is in progress. It needs no stored files, and works for both real and simulated
 //! nodes. The audits in this module suit any workload, and a workload can [add its own](Workload::audits).
-//! `docs/explanations.md` lists the warnings.
+//! `maelstrom/docs/explanations.md` lists the warnings.
 
 mod consensus;
 mod exchanges;

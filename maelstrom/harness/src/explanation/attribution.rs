@@ -11,7 +11,7 @@ use crate::trace::{FaultInterval, MessageRow};
 macro_rules! causes {
     ($($variant:ident = $name:literal,)*) => {
         /// A kind of cause. If several explain an anomaly, Eddy reports the first, so the more specific ones come first.
-        /// `docs/explanations.md` describes each.
+        /// `maelstrom/docs/explanations.md` describes each.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub(super) enum Cause {
             $($variant,)*

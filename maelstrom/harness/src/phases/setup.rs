@@ -13,7 +13,7 @@ use crate::runner::Runner;
 use crate::seed::{ChaCha8Rng, Seed};
 
 /// How much each node adds to the period in which the nodes start, and to that of the setup requests. Both are at the
-/// upper end of what Maelstrom shows on an idle machine. `docs/simulation.md` has the measurements.
+/// upper end of what Maelstrom shows on an idle machine. `maelstrom/docs/simulation.md` has the measurements.
 const START_PERIOD_PER_NODE: Duration = Duration::from_millis(6);
 const SETUP_PERIOD_PER_NODE: Duration = Duration::from_millis(2);
 

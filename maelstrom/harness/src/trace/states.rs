@@ -36,7 +36,7 @@ const VERSION: u64 = 2;
 /// The marker that precedes a change, both in a node's report on stderr and in `states.jsonl`.
 const CHANGE_MARKER: &str = "+=";
 
-/// A node is a leader if the `role` field of its state has one of these values. See `docs/live.md`.
+/// A node is a leader if the `role` field of its state has one of these values. See `maelstrom/docs/live.md`.
 pub(crate) const LEADER_ROLES: [&str; 3] = ["leader", "primary", "coordinator"];
 
 /// The full state of a node, valid until the node's next report.

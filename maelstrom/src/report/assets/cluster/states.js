@@ -1,7 +1,7 @@
 // The states that nodes report about themselves, indexed by time.
 //
 // A state is a JSON object. A few fields, such as `role` and `log`, are drawn specially, and the others become tables
-// or lines of text. See docs/live.md.
+// or lines of text. See maelstrom/docs/live.md.
 
 import { byName, firstIndex } from './order.js';
 
