@@ -64,7 +64,7 @@ help:
 	@echo '  make test-broadcast ARGS=-v                   also print our own goals, more metrics and every note'
 	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
 	@echo
-	@echo 'To maintain the project (see CONTRIBUTING.md):'
+	@echo 'To maintain the project (see MAINTAINING.md):'
 	@$(DESCRIBE) $(MAKEFILE_LIST)
 
 TESTS := $(CARGO) test --locked --workspace --test

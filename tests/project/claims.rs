@@ -27,7 +27,7 @@ fn every_challenge_tests_its_claims_and_every_row_has_a_challenge() {
             let programs = files_in(&folder.join("tests"));
             assert!(
                 programs.iter().any(|program| tests_claims(program)),
-                "the tests of {folder:?} must call `claim_tests!`; see \"Claims\" in CONTRIBUTING.md"
+                "the tests of {folder:?} must call `claim_tests!`; see \"Claims\" in MAINTAINING.md"
             );
             names.insert(folder.file_name().unwrap().to_str().unwrap().to_owned());
         }

@@ -3,6 +3,19 @@
 //! A *swarm* searches for bugs with a series of short runs. Each run generates its cluster and its faults from a seed.
 //! A *flaw* is a known bug in a program. To *shrink* a failed run is to reduce it to a smaller run that still fails.
 //!
+//! The flawed programs are in `benchmarks/nodes/flawed/`: a Python Raft with one of ten flaws, such as voting twice in a
+//! term, and Go solutions to challenges 2, 3c, 4 and 6c. They need Go, and Python 3.9 or later. The benchmark gives each
+//! search its default budget of one minute, and prints how many runs it took. The programs do not report their state,
+//! and a run that aborts does not count as found. The search always tries the same seeds, so the counts do not depend on
+//! the speed of the machine, although another build of Python can give different runs. This command searches for one flaw:
+//!
+//! ```sh
+//! eddy test lin-kv --bin "$(which python3)" --swarm --seeds 50 -- -S benchmarks/nodes/flawed/raft.py vote-twice
+//! ```
+//!
+//! The adversary is tuned on flaws like these, and `maelstrom/docs/deep-bugs.md` lists some that the swarm misses. To
+//! look for false alarms, the benchmark then runs 1,000 seeds on each correct program.
+//!
 //! `longer-log` and `old-term` first show as a stuck cluster. The benchmark also shrinks the first run that has an
 //! anomaly, and prints how many operations are left.
 //!

@@ -1,6 +1,6 @@
 //! Checks that the commands `eddy test`, `eddy scorecard`, `eddy suite` and `eddy rank` agree with each other. They
 //! must use the same seeds and reach the same assessment, such as "solved" or "not solved". The comments below and
-//! `maelstrom/docs/eddy.md` describe where the commands differ on purpose.
+//! `maelstrom/docs/scripting.md` describe where the commands differ on purpose.
 
 use std::fs;
 
@@ -229,14 +229,14 @@ fn commands_report_the_expected_seeds_assessment_and_exit_code() {
 
 #[test]
 fn manual_lists_the_expected_exit_codes() {
-    let page = include_str!("../../docs/eddy.md");
+    let page = include_str!("../../docs/scripting.md");
     for case in CASES {
         let [challenge_test, _, suite, workload_test] = case.exit_codes;
         let outcome = case.outcome;
         let row = format!("| {outcome} | {challenge_test} | {suite} | {workload_test} |");
         assert!(
             page.contains(&row),
-            "maelstrom/docs/eddy.md lacks the row {row}"
+            "maelstrom/docs/scripting.md lacks the row {row}"
         );
     }
 }

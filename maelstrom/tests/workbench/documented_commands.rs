@@ -1,5 +1,5 @@
 //! Checks that the `eddy` and `make` commands in the documentation are valid. The check covers the README, the lessons
-//! (`challenges/*/README.md`) and the introductory pages in `docs/`.
+//! (`challenges/*/README.md`) and the introductory pages of the manual.
 //!
 //! To keep the check fast, all node programs are replaced with stubs that exit immediately. An `eddy` command therefore
 //! ends soon after it has validated its options. A `make` command runs with `--dry-run`, and any `eddy` commands that
@@ -20,10 +20,12 @@ use test_support::markdown::{Part, parts};
 use crate::executable::write_executable;
 
 /// The pages to check in addition to the lessons.
-const PAGES: [&str; 6] = [
+const PAGES: [&str; 8] = [
     "README.md",
     "challenges/SETUP.md",
     "docs/basics.md",
+    "docs/running.md",
+    "maelstrom/docs/container.md",
     "maelstrom/docs/guide.md",
     "maelstrom/docs/install.md",
     "maelstrom/docs/your-own-node.md",

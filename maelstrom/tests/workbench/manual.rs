@@ -219,7 +219,7 @@ fn every_file_of_a_stored_run_is_listed() {
     }
     let dir = create_test_directory();
     run_eddy(&dir, "test 3a --bin maelstrom-broadcast --seeds 1", 0);
-    let page = fs::read_to_string(page_path("eddy.md")).unwrap();
+    let page = fs::read_to_string(page_path("scripting.md")).unwrap();
     let (_, rest) = page.split_once("\n| file | content |\n").unwrap();
     let (table, _) = rest.split_once("\n\n").unwrap();
     for entry in fs::read_dir(dir.path().join("store/latest")).unwrap() {
@@ -228,7 +228,7 @@ fn every_file_of_a_stored_run_is_listed() {
         let name = format!("`{}{slash}`", path.file_name().unwrap().display());
         assert!(
             table.contains(&name),
-            "maelstrom/docs/eddy.md does not list {name}"
+            "maelstrom/docs/scripting.md does not list {name}"
         );
     }
 }

@@ -409,9 +409,9 @@ fn starter_commands_give_a_program_that_runs_in_the_container() {
     }
 }
 
-/// `scripts/test-container` runs the printed commands, and so those of the guide.
+/// `scripts/test-container` runs the printed commands, and so those of the manual.
 #[test]
-fn starter_commands_on_a_mac_are_those_of_the_guide() {
+fn starter_commands_on_a_mac_are_those_of_the_manual() {
     let printed = (starter_commands("Darwin", "go") + &starter_commands("Darwin", "rust"))
         .replace("amd64", "arm64")
         .replace("x86_64", "aarch64");
@@ -423,7 +423,7 @@ fn starter_commands_on_a_mac_are_those_of_the_guide() {
     ] {
         assert!(printed.contains(command), "{command}: {printed}");
         assert!(
-            include_str!("../../docs/guide.md").contains(command),
+            include_str!("../../docs/container.md").contains(command),
             "{command}"
         );
     }
