@@ -9,7 +9,7 @@
 //! and a run that aborts does not count as found. The search always tries the same seeds, so the counts do not depend on
 //! the speed of the machine, although another build of Python can give different runs. This command searches for one flaw:
 //!
-//! ```sh
+//! ```text
 //! eddy test lin-kv --bin "$(which python3)" --swarm --seeds 50 -- -S benchmarks/nodes/flawed/raft.py vote-twice
 //! ```
 //!
