@@ -49,15 +49,15 @@ struct SalesOk {}
 /// The sales statistics that this node has exchanged with its peers.
 #[derive(Debug, Default)]
 pub(crate) struct Statistics {
-    /// The latest statistics received from other nodes.
+    /// The latest statistics received from other nodes, or copied from a local replica.
     received_sales: RefCell<SalesByProduct>,
     /// The statistics that peers have acknowledged, keyed by shard and peer. Covers only shards that this node leads.
     acknowledged_sales: RefCell<BTreeMap<(ShardId, NodeId), SalesByProduct>>,
 }
 
 impl Statistics {
-    /// Returns the latest statistics for `product` that this node has received from other nodes. Use this method if
-    /// this node has no replica of the product's shard.
+    /// Returns the latest statistics for `product` that this node has seen. Use this method if this node has no
+    /// replica of the product's shard.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
         self.received_sales.borrow().get(product).copied()
     }
@@ -116,11 +116,29 @@ impl<R: Replicas> ShopNode<R> {
     pub(crate) async fn run_statistics(&self, cx: &Context) {
         loop {
             sleep(ROUND_INTERVAL).await;
+            // Replicas receive no updates, so they keep their own sales for the time when the shard moves away.
+            for shard in self.contacts().keys() {
+                for (product, sales) in self.local_sales(*shard) {
+                    self.statistics().merge_sales(&product, sales);
+                }
+            }
             let led_shards = self.led_shards(cx);
             for peer in cx.peers() {
                 self.send_sales(cx, peer, &led_shards);
             }
         }
+    }
+
+    /// Returns the sales in this node's replica of `shard`, which are empty if it has none.
+    fn local_sales(&self, shard: ShardId) -> SalesByProduct {
+        let collect_sales = |shard: &Shard| {
+            let products = shard.products();
+            products
+                .map(|(name, product)| (name.clone(), product.into()))
+                .collect()
+        };
+        let sales = self.replicas().view(shard, collect_sales);
+        sales.unwrap_or_default()
     }
 
     /// Returns the shards that this node leads, and clears the acknowledgements for all other shards.
@@ -144,16 +162,7 @@ impl<R: Replicas> ShopNode<R> {
         let mut sales_by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);
         for shard in led_shards.iter().filter(|shard| !has_replica(**shard)) {
-            let collect_sales = |shard: &Shard| {
-                let products = shard.products();
-                products
-                    .map(|(name, product)| (name.clone(), product.into()))
-                    .collect()
-            };
-            let sales: SalesByProduct = self
-                .replicas()
-                .view(*shard, collect_sales)
-                .unwrap_or_default();
+            let sales = self.local_sales(*shard);
             let unacknowledged = self.statistics().unacknowledged_by(peer, *shard, sales);
             if !unacknowledged.is_empty() {
                 sales_by_shard.push((*shard, unacknowledged));

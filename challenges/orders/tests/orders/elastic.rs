@@ -1,11 +1,11 @@
 //! Tests clusters whose membership changes: new nodes join, or existing nodes fail permanently.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use eddy_harness::edn::Value;
 use eddy_harness::history::Kind;
-use eddy_harness::nemesis::{Fault, Kill, Partition, Target};
+use eddy_harness::nemesis::{Fault, Kill, Partition, Pause, Target};
 use eddy_harness::net::EventKind;
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
@@ -125,6 +125,43 @@ fn replaced_node_replies_correctly_after_reconnecting() {
             .run(load().time_limit(secs(24)));
         run.assert_valid();
         assert!(run.net().dropped > 0, "no message was dropped");
+    });
+}
+
+/// A node that stands in for an unresponsive replica receives no sales updates meanwhile. When it gives the shard back,
+/// it must not fall back to the updates from before it took over. The only product has a replica on n4.
+#[test]
+fn former_replica_keeps_recent_statistics() {
+    for_seeds(2, |seed| {
+        let options = Options {
+            replace_after: Some(secs(1)),
+            ..Options::default()
+        };
+        let run = cluster(seed, Variant::Hardened, options)
+            .nemesis(Pause::of(Target::Node(4)).between(secs(3), secs(12)))
+            .run(
+                load()
+                    .option("products", 1)
+                    .rate(200.0)
+                    .time_limit(secs(16)),
+            );
+        run.assert_valid();
+        let mut earlier_replies = BTreeMap::<_, Vec<_>>::new();
+        let replies = run.history().iter();
+        for reply in replies.filter(|op| op.f == "statistics" && op.kind == Kind::Ok) {
+            let field = |name| reply.value.get(name).expect("the reply is complete");
+            let orders = field("orders").as_int().expect("orders is a number");
+            let key = (field("node").to_string(), field("product").to_string());
+            let earlier = earlier_replies.entry(key).or_default();
+            for &(time, earlier_orders) in earlier.iter() {
+                assert!(
+                    orders >= earlier_orders || reply.time < time + secs(2),
+                    "{reply:?} follows {earlier_orders} orders at {time:?}"
+                );
+            }
+            earlier.push((reply.time, orders));
+        }
+        assert!(!earlier_replies.is_empty(), "no statistics were read");
     });
 }
 
