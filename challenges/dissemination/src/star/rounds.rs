@@ -128,7 +128,7 @@ impl WarmUp {
                     .all(|sample| sample.abs_diff(latest[0]) <= 2 * MARGIN)
             });
         // Some networks never become steady.
-        is_steady || now >= *self.first_round_at.get_or_insert(now) + STARTUP * 3 / 2
+        is_steady || now >= *self.first_round_at.get_or_insert(now) + STARTUP * 2
     }
 }
 
