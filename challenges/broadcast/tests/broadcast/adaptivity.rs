@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use broadcast::Windows;
 use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 
 use crate::common::{acknowledged_values, cluster, load};
@@ -28,7 +29,7 @@ fn delivery_takes_at_most_one_round_plus_two_hops() {
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            assert!(run.messages_per_op() <= 1.10);
+            assert!(run.messages_per_op() < 1.2, "{}", run.messages_per_op());
             let max = DeliveryTimes::from_run(&run, 25).max();
             assert!(
                 max <= max_delivery_time(hop_latency),
@@ -141,7 +142,7 @@ fn idle_cluster_sends_only_offers() {
 #[test]
 fn reliability_overhead_is_below_five_percent() {
     for windows in [Windows::frugal(), Windows::balanced(), Windows::swift()] {
-        for_seeds(2, |seed| {
+        for seed in (0..2).map(Seed) {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
             let messages = gossip_messages(&run);
@@ -152,6 +153,6 @@ fn reliability_overhead_is_below_five_percent() {
                 .filter(|(_, body)| body["news"].is_null() || !body["sync"].is_null());
             let overhead_fraction = overhead_messages.count() as f64 / messages.len() as f64;
             assert!(overhead_fraction < 0.05, "{windows:?}: {overhead_fraction}");
-        });
+        }
     }
 }

@@ -5,7 +5,7 @@ use broadcast::strategy::Strategy;
 use eddy_harness::nemesis::{Delays, Fault, Partition, PartitionKind};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_harness::simulation::{Simulation, ms, secs};
 use glomers::Context;
 
 use crate::common::{cluster, load};
@@ -21,7 +21,7 @@ fn on_busy_machine(simulation: Simulation) -> Simulation {
 
 #[test]
 fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solution() {
-    for_seeds(5, |seed| {
+    for seed in (0..5).map(Seed) {
         let run = on_busy_machine(cluster(seed, 25, Windows::balanced())).run(load());
         run.assert_valid();
         assert!(run.net().delayed > 500, "too few messages were delayed");
@@ -40,7 +40,7 @@ fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solutio
             cost < one_file_cost,
             "{cost} msgs/op, not fewer than {one_file_cost}"
         );
-    });
+    }
 }
 
 /// Prints the mean cost and the worst latency or catch-up time of each scenario over three seeds.

@@ -15,8 +15,8 @@ use glomers::Context;
 fn values_reach_every_node_in_every_schedule() {
     // Each schedule contains at most one timeout.
     let scope = Scope::new().timeouts(1);
-    // Long test runs, such as `make sim`, explore a larger scope.
-    let scope = scope.in_long_runs(|scope| scope.timeouts(2));
+    // Long test runs, such as `make sim`, also lose a message.
+    let scope = scope.in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         // `Windows` sets how long a node may delay values to batch them.
         let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());

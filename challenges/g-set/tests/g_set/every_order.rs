@@ -15,8 +15,8 @@ use glomers::Context;
 fn elements_reach_every_node_in_every_schedule() {
     // The scope limits the search. Here, a schedule may contain at most one timeout.
     let scope = Scope::new().timeouts(1);
-    // Long test runs (`make sim`) allow two timeouts.
-    let scope = scope.in_long_runs(|scope| scope.timeouts(2));
+    // Long test runs (`make sim`) also allow one lost message.
+    let scope = scope.in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| GSet::new(cx, Windows::every(ROUND));
         let load = Load::of(workload::GSet)

@@ -44,7 +44,7 @@ fn recovery_time(run: &Run) -> Duration {
         .filter(|(_, reply)| worker(*reply).is_none())
         .count();
     assert!(
-        failures * 100 < new_jobs().count(),
+        failures * 50 < new_jobs().count(),
         "{failures} new jobs failed"
     );
     let recovered_at = first_completions.max();

@@ -20,7 +20,7 @@ fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
     // The scope limits which schedules are explored. By default, it allows no timeouts. Long test runs, such as
     // `make sim`, allow one timeout per schedule.
-    let scope = scope.in_long_runs(|scope| scope.timeouts(1));
+    let scope = scope.in_long_runs(|scope| scope.timeouts(1).schedules_max(300_000));
     let exploration = explore(&scope, |schedule| {
         // `budget` is the maximum delay that batching may add, so zero disables batching.
         let settings = Settings {

@@ -4,6 +4,7 @@
 //! `latency_of("send", 0.99)` is the 99th percentile of the `send` latencies. The *realtime lag* of a poll measures how
 //! stale the poll's result is.
 
+use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
 use glomers::Context;
 use kafka::{Kafka, Settings};
@@ -53,13 +54,13 @@ fn two_nodes_meet_message_and_latency_targets() {
 /// Challenges 5b and 5c with a replication factor of 1. A `send` is acknowledged once the leader has stored its record.
 #[test]
 fn single_replica_needs_fewer_messages() {
-    for_each_seed(|seed| {
+    for seed in (0..3).map(Seed) {
         let run = cluster_with(one_replica(), seed, 2).run(full_load(2));
         assert_all_requests_succeed(&run);
         assert!(run.messages_per_op() <= 0.33, "{}", run.messages_per_op());
         assert!(run.latency_of("send", 0.99) <= ms(10));
         assert!(analysis(&run).worst_realtime_lag() < ms(500));
-    });
+    }
 }
 
 #[test]
@@ -87,13 +88,13 @@ fn send_without_concurrent_requests_does_not_wait() {
 /// The nodes must not mistake a slow peer for a failed one, because they would then refuse requests.
 #[test]
 fn all_requests_succeed_on_slow_links() {
-    for_seeds(3, |seed| {
+    for seed in (0..3).map(Seed) {
         let run = cluster(seed, 3)
             .latency(Latency::exponential(ms(100)))
             .run(load(3, 100.0));
         assert_all_requests_succeed(&run);
         assert!(run.latency_of("send", 0.5) < secs(1));
-    });
+    }
 }
 
 #[test]

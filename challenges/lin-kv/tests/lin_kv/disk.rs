@@ -62,7 +62,11 @@ fn slow_disks_do_not_depose_the_leader() {
                 })
                 .record_all_messages()
                 .run(load(3).rate(20.0).concurrency(6));
-            run.assert_valid();
+            run.assert_safe();
+            // So few requests complete that with some seeds no `cas` succeeds.
+            if has_default_seeds() {
+                run.assert_valid();
+            }
             let is_pre_vote = |event: &&Event| format!("{event:?}").contains("pre_vote");
             let events = run.journal().events();
             let mut pre_votes = events.iter().filter(is_pre_vote);

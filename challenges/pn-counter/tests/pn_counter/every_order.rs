@@ -13,8 +13,8 @@ use pn_counter::{PnCounter, ROUND};
 fn sum_is_correct_under_every_schedule() {
     // The scope limits the search. This one allows at most one timeout per schedule.
     let scope = Scope::new().timeouts(1);
-    // Long test runs, such as `make sim`, allow two timeouts.
-    let scope = scope.in_long_runs(|scope| scope.timeouts(2));
+    // Long test runs, such as `make sim`, also allow one lost message.
+    let scope = scope.in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         // The nodes gossip at the fixed interval `ROUND`.
         let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));

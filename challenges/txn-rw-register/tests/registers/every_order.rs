@@ -11,11 +11,11 @@ use txn_rw_register::Registers;
 #[test]
 #[ignore = "an exhaustive search"]
 fn reads_are_atomic_in_every_schedule() {
-    // A timeout is an event in which one node's timers fire. Each schedule may contain one timeout, or two in the long
-    // version of the test (`make sim`).
+    // A timeout is an event in which one node's timers fire. Each schedule may contain one timeout. The long
+    // version of the test (`make sim`) also allows one lost message.
     let scope = Scope::new()
         .timeouts(1)
-        .in_long_runs(|scope| scope.timeouts(2));
+        .in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         // The nodes replicate their writes every 100 ms.
         let make_node = |cx: &Context| Registers::new(cx, ms(100));
