@@ -102,13 +102,15 @@ fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
 /// order takes these four hops twice: first to reserve the items, and then to sell or release them.
 #[test]
 fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
-    for seed in (0..2).map(Seed) {
+    for_seeds(2, |seed| {
         let light_load = load().rate(5.0).time_limit(secs(20));
         let latencies = measure_latencies(seed, Duration::ZERO, light_load);
         let [single_shard_median, cross_shard_median] = latencies.medians();
         eprintln!("{latencies}");
-        assert!(single_shard_median <= 4 * LATENCY && cross_shard_median <= 8 * LATENCY);
-    }
+        // The hops to and from the client take a fraction of a millisecond.
+        assert!(single_shard_median <= 4 * LATENCY + ms(1));
+        assert!(cross_shard_median <= 8 * LATENCY + ms(1));
+    });
 }
 
 /// For every four hops, an order needs two disk syncs: one at the leader and one at a follower. Each sync may have to
