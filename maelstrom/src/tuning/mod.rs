@@ -111,7 +111,7 @@ impl Tuning {
         }
         match self.best() {
             None => Answer::NoLimits,
-            Some((trial, Score::Missed(_))) => Answer::NoneMeets(trial),
+            Some((trial, Score::Missed(_))) => Answer::NoneMeets(self.closest().unwrap_or(trial)),
             Some((trial, _)) if trial.setting == Setting::UNCHANGED => Answer::AlreadyMeets(trial),
             Some((trial, _)) => Answer::Change(trial),
         }
@@ -185,6 +185,17 @@ impl Tuning {
             .iter()
             .filter_map(|trial| Some((trial, self.score(trial)?)))
             .reduce(|best, next| if next.1 < best.1 { next } else { best })
+    }
+
+    /// Returns the trial that misses the fewest limits, and of those the one that exceeds them least.
+    fn closest(&self) -> Option<&Trial> {
+        self.measured_trials()
+            .map(|trial| (trial, trial.excesses(&self.target)))
+            .min_by(|(_, a), (_, b)| {
+                let [total_a, total_b] = [a, b].map(|ratios| ratios.iter().product::<f64>());
+                a.len().cmp(&b.len()).then(total_a.total_cmp(&total_b))
+            })
+            .map(|(trial, _)| trial)
     }
 
     fn score(&self, trial: &Trial) -> Option<Score> {

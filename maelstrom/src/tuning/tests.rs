@@ -139,3 +139,22 @@ fn dip_between_two_slow_factors_is_found() {
     });
     assert_eq!(chosen_factor(&tuning), Some(0.7));
 }
+
+#[test]
+fn closest_row_misses_the_fewest_limits_and_then_by_the_least() {
+    for (closer, farther) in [
+        (run(2.0, 600.0, 1100.0), run(31.0, 590.0, 1090.0)),
+        (run(2.0, 390.0, 900.0), run(2.0, 450.0, 800.0)),
+        (run(31.0, 600.0, 1100.0), run(50.0, 590.0, 1090.0)),
+    ] {
+        for values in ["MODE=1,2", "MODE=2,1"] {
+            let tuning = search(Some(values), |mode, _| {
+                if mode == 1.0 { &closer } else { &farther }.clone()
+            });
+            let Answer::NoneMeets(closest) = tuning.answer() else {
+                panic!("both rows miss a limit");
+            };
+            assert_eq!(closest.setting.label(), "1");
+        }
+    }
+}

@@ -86,11 +86,24 @@ impl Trial {
         if self.status() != Status::Measured {
             return None;
         }
-        let share = |metric| Some(self.result.worst(metric)? / suite.limits.get(metric)?);
+        let share = |metric| self.share(metric, suite);
         Some(Usage {
             messages: share(&Metric::MsgsPerOp)?,
             latency: share(&Metric::Median)?.max(share(&Metric::Max)?),
         })
+    }
+
+    /// Returns the ratio of the worst value to the limit, for each limit that the trial misses.
+    pub(super) fn excesses(&self, suite: &Suite) -> Vec<f64> {
+        Metric::MAIN
+            .iter()
+            .filter_map(|metric| self.share(metric, suite))
+            .filter(|share| *share > 1.0)
+            .collect()
+    }
+
+    fn share(&self, metric: &Metric, suite: &Suite) -> Option<f64> {
+        Some(self.result.worst(metric)? / suite.limits.get(metric)?)
     }
 
     /// Returns whether the first runs of two trials, which share a seed, have about the same metrics.
