@@ -9,7 +9,7 @@ use eddy_harness::host::TimerScale;
 use super::trial::Usage;
 use super::{ROOMY_USAGE, Score, Status, Trial, Tuning};
 
-/// The factors that show the shape of every program's curve.
+/// The factors that show the shape of a program's curve.
 const HALF: TimerScale = TimerScale::percent(50);
 const DOUBLE: TimerScale = TimerScale::percent(200);
 const QUADRUPLE: TimerScale = TimerScale::percent(400);
@@ -42,6 +42,14 @@ const FINE_SPACING: f64 = 0.1;
 /// Returns how far apart two factors are, so that halving counts as much as doubling.
 pub(super) fn distance(a: TimerScale, b: TimerScale) -> f64 {
     (a.factor() / b.factor()).ln().abs()
+}
+
+fn step_below(scale: TimerScale) -> Option<TimerScale> {
+    SHORTER.into_iter().find(|step| *step < scale)
+}
+
+fn two_digit_percents() -> impl Iterator<Item = u32> {
+    (10..100).chain((100..1000).step_by(10))
 }
 
 impl Tuning {
@@ -77,8 +85,11 @@ impl Tuning {
         let Some(baseline) = self.trial_at(TimerScale::ONE) else {
             return vec![TimerScale::ONE];
         };
+        let usage = baseline.usage(&self.target);
         if baseline.status() == Status::Storm {
             vec![QUADRUPLE]
+        } else if usage.is_some_and(|usage| usage.messages > 1.0) {
+            vec![DOUBLE, QUADRUPLE]
         } else {
             vec![HALF, DOUBLE, QUADRUPLE]
         }
@@ -87,17 +98,74 @@ impl Tuning {
     /// Returns the next factor beyond the trials, if the outermost trial has something to trade.
     fn factor_outside(&self) -> Option<TimerScale> {
         let shortest = self.trials.first()?;
-        if shortest
-            .usage(&self.target)
-            .is_some_and(Usage::wants_shorter_timers)
+        if let Some(usage) = shortest.usage(&self.target)
+            && usage.wants_shorter_timers()
         {
-            return SHORTER
-                .into_iter()
-                .find(|scale| *scale < shortest.setting.scale());
+            return self.factor_below(shortest.setting.scale(), usage.latency);
         }
         let longest = self.trials.last()?;
         (longest.usage(&self.target)?.wants_longer_timers() && longest.setting.scale() < LONGEST)
             .then_some(LONGEST)
+    }
+
+    /// Returns the next factor below the shortest trial, whose usage of the latency limits is
+    /// `latency`. If the usual step would cost too many messages, it looks for a smaller one.
+    fn factor_below(&self, shortest: TimerScale, latency: f64) -> Option<TimerScale> {
+        let step = step_below(shortest)?;
+        if self.may_meet_message_limit(step) {
+            return Some(step);
+        }
+        let goal = if latency > 1.0 {
+            1.0 + GAIN_MIN
+        } else {
+            latency * (1.0 - GAIN_MIN)
+        };
+        let with_usage = |scale: TimerScale| {
+            // At best, the latency shrinks in proportion to the factor.
+            let latency = latency * scale.factor() / shortest.factor();
+            let usage = self.extrapolate_messages(scale)?.max(latency);
+            (step < scale && scale < shortest && usage <= goal).then_some((scale, usage))
+        };
+        [ROUND_PERCENTS.to_vec(), two_digit_percents().collect()]
+            .into_iter()
+            .find_map(|percents| {
+                percents
+                    .into_iter()
+                    .map(TimerScale::percent)
+                    .filter_map(with_usage)
+                    .min_by(|a, b| a.1.total_cmp(&b.1))
+            })
+            .map(|(scale, _)| scale)
+    }
+
+    /// Returns whether the shortest timers are too slow, and the limit on messages rules out the next step.
+    pub(crate) fn is_stopped_by_message_limit(&self) -> bool {
+        self.trials.first().is_some_and(|shortest| {
+            let usage = shortest.usage(&self.target);
+            self.parameter.is_none()
+                && usage.is_some_and(|usage| usage.latency > 1.0)
+                && step_below(shortest.setting.scale())
+                    .is_some_and(|step| !self.may_meet_message_limit(step))
+        })
+    }
+
+    fn may_meet_message_limit(&self, scale: TimerScale) -> bool {
+        self.extrapolate_messages(scale)
+            .is_none_or(|usage| usage <= 1.0 + GAIN_MIN)
+    }
+
+    /// Estimates a factor's usage of the limit on messages from the two measured trials above it.
+    fn extrapolate_messages(&self, scale: TimerScale) -> Option<f64> {
+        let mut above = self
+            .trials
+            .iter()
+            .filter_map(|trial| Some((trial.setting.scale(), trial.usage(&self.target)?.messages)))
+            .filter(|(other, messages)| *other > scale && *messages > 0.0);
+        let ((near, near_messages), (far, far_messages)) = (above.next()?, above.next()?);
+        // Half the interval explains at most twice the messages. A steeper rise is a jump, as from
+        // retries, and need not continue.
+        let exponent = ((near_messages / far_messages).ln() / distance(near, far)).clamp(0.0, 1.0);
+        Some(near_messages * (near.factor() / scale.factor()).powf(exponent))
     }
 
     /// Returns a round factor between two trials that should beat `best`.
@@ -113,8 +181,7 @@ impl Tuning {
 
     /// Returns a factor with two digits that should beat `best`, and may meet the limits.
     fn factor_in_narrow_window(&self, best: Score) -> Option<TimerScale> {
-        let two_digit_percents = (10..100).chain((100..1000).step_by(10));
-        let (scale, score) = self.most_promising(two_digit_percents)?;
+        let (scale, score) = self.most_promising(two_digit_percents())?;
         (score < best && score < Score::Missed(1.0 + GAIN_MIN)).then_some(scale)
     }
 
@@ -126,7 +193,10 @@ impl Tuning {
             .into_iter()
             .map(TimerScale::percent)
             .filter_map(|scale| {
-                let score = match self.predict(scale)?.highest() {
+                let usage = self
+                    .predict(scale)
+                    .filter(|usage| usage.messages <= 1.0 + GAIN_MIN)?;
+                let score = match usage.highest() {
                     ..=ROOMY_USAGE => Score::Roomy(distance(scale, TimerScale::ONE)),
                     usage @ ..=1.0 => Score::Tight(usage),
                     usage => Score::Missed(usage),
@@ -176,7 +246,9 @@ impl Tuning {
                 .neighbors(*scale)
                 .map(|pair| pair.map(|trial| trial.usage(&self.target)));
             match usages {
-                Some([None, Some(above)]) => above.wants_shorter_timers(),
+                Some([None, Some(above)]) => {
+                    above.wants_shorter_timers() && self.may_meet_message_limit(*scale)
+                }
                 Some([Some(below), None]) => below.wants_longer_timers(),
                 _ => false,
             }

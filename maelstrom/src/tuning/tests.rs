@@ -158,3 +158,20 @@ fn closest_row_misses_the_fewest_limits_and_then_by_the_least() {
         }
     }
 }
+
+#[test]
+fn factor_that_must_miss_the_message_limit_is_not_run() {
+    for (messages_at_factor_one, shortest) in [(14.0, 0.5), (7.0, 0.25), (40.0, 1.0)] {
+        let tuning = search(None, |factor, _| {
+            run(messages_at_factor_one / factor, 700.0, 900.0 + factor)
+        });
+        assert_eq!(tuning.trials[0].setting.scale().factor(), shortest);
+    }
+}
+
+#[test]
+fn smaller_step_is_taken_if_the_usual_one_costs_too_many_messages() {
+    let tuning = search(None, |factor, _| batches(11.0, 1.1 * factor));
+    assert_eq!(chosen_factor(&tuning), Some(0.4));
+    assert_eq!(tuning.trials[0].setting.scale().factor(), 0.4);
+}

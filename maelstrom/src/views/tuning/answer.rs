@@ -111,6 +111,8 @@ impl TuningReport<'_> {
             && usages().any(|usage| usage.messages <= 1.0);
         let trade_off = if is_trade_off {
             "Those that are fast enough send too many messages. "
+        } else if self.tuning.is_stopped_by_message_limit() {
+            "Shorter timers would send too many messages. "
         } else {
             ""
         };

@@ -37,7 +37,6 @@ fn table_ends_with_the_factor_to_apply() {
     expect![[r#"
         Challenges 3d and 3e (broadcast): 25 nodes, 100 ops/s, 100 ms per hop
           timers      msgs/op  median ms  max ms  bytes/op  worst of  3d  3e
-          ×0.25         44.00        225     350         –     1 run  ✗   ✗
         → ×0.4          27.50        300     500         –    3 runs  ✓   ✗
           ×0.5          22.00        350     600         –     1 run  ✓   ✗
           ×1            11.00        600    1100         –     1 run  ✗   ✓
@@ -87,8 +86,9 @@ fn each_kind_of_program_gets_its_answer() {
         That is within 5% of a limit, so another run may miss it.
         Timeouts scale too. To vary only one interval, use --parameter.
 
-        None of the factors from 0.1 to 4 meets 3d. Those that are fast enough send too many messages. The
-        closest is ×0.2: the maximum latency is 700 ms (limit 600).
+        None of the factors from 0.25 to 4 meets 3d. Shorter timers would send too many messages. The
+        closest is ×0.25: the median latency is 475 ms (limit 400) and the maximum latency is 850 ms (limit
+        600).
         Timeouts scale too. To vary only one interval, use --parameter.
         lesson:  challenges/broadcast/README.md#4-star
 
