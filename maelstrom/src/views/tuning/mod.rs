@@ -1,5 +1,5 @@
-//! Formats the result of `eddy tune` as text or JSON. The text fits into 80 columns and 24 lines,
-//! and ends with the answer.
+//! Formats the result of `eddy tune` as text or JSON. The text ends with the answer. Unless
+//! several rows fail, it fits into 80 columns and 24 lines.
 
 mod answer;
 mod curves;
@@ -22,6 +22,9 @@ pub use curves::broadcast_lesson_chart;
 
 /// A longer name or value of a parameter would break the table's rows.
 const LABEL_CHARS_MAX: usize = 18;
+
+/// This much of the reason for a failure fits on two lines. The JSON has all of it.
+const REASON_CHARS_MAX: usize = 140;
 
 /// The result of a search.
 pub struct TuningReport<'a> {
@@ -141,6 +144,11 @@ impl TuningReport<'_> {
         let mut table = Table::new(header).with_numeric_columns(numeric_columns);
         for trial in &self.tuning.trials {
             table.push(self.row(trial, &metrics));
+            if matches!(trial.status(), Status::Failed | Status::Inconclusive)
+                && let Some(reason) = trial.result.assessment().reason()
+            {
+                table.push_note(&shortened(reason, REASON_CHARS_MAX));
+            }
         }
         for suite in self.suites.iter().filter(|suite| has_trade_off(suite)) {
             let label = format!("  {}'s limit", suite.short_name());

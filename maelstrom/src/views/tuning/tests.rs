@@ -42,6 +42,7 @@ fn table_ends_with_the_factor_to_apply() {
           ×1            11.00        600    1100         –     1 run  ✗   ✓
           ×2             5.50       1100    2100         –     1 run  ✗   ✗
           ×4            fails
+            Aborted: n0 exited
           3d's limit     ≤ 30      ≤ 400   ≤ 600
           3e's limit     ≤ 20     ≤ 1000  ≤ 2000
         At a median near 300 ms, you send 27.50 msgs/op and our one-file solution 1.07.
