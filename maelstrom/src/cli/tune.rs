@@ -38,7 +38,7 @@ Exit codes:
   255  interrupted, or the harness failed";
 
 const REAL_TIME_NOTE: &str = "The search takes about 2 to 6 minutes, or up to 20 if it needs very short timers. \
-                              Ctrl-C prints the results so far.";
+                              Ctrl-C prints the best answer so far.";
 
 #[derive(Args)]
 #[command(
@@ -110,12 +110,11 @@ pub(super) fn run(options: &TuneOptions, workbench: &Workbench) -> Result<u8> {
     };
     let default_file = Path::new("store/tune").join(format!("{}.svg", target.bin));
     let file = options.svg.as_deref().unwrap_or(&default_file);
-    let written = report
-        .to_svg()
-        .map(|svg| write_file(file, &svg))
-        .transpose();
+    let written = report.to_svg().map_or(Ok(false), |svg| {
+        write_chart(file, &svg, tuning.is_interrupted)
+    });
     // The results must not be lost if the chart cannot be written.
-    let chart = matches!(written, Ok(Some(_))).then_some(file);
+    let chart = matches!(written, Ok(true)).then_some(file);
     print(&if options.json {
         format!("{:#}", report.to_json(chart))
     } else {
@@ -127,6 +126,23 @@ pub(super) fn run(options: &TuneOptions, workbench: &Workbench) -> Result<u8> {
         Answer::NoneMeets(_) | Answer::Fails(_) => 1,
         Answer::Interrupted => EXIT_CRASH,
     })
+}
+
+/// Writes the chart, and returns whether it did. A partial chart does not replace an earlier one.
+fn write_chart(file: &Path, svg: &str, is_partial: bool) -> Result<bool> {
+    if is_partial
+        && file
+            .metadata()
+            .is_ok_and(|earlier| earlier.is_file() && earlier.len() > 0)
+    {
+        eprint_line(format_args!(
+            "note: {} still has the chart of an earlier search",
+            file.display()
+        ));
+        return Ok(false);
+    }
+    write_file(file, svg)?;
+    Ok(true)
 }
 
 /// Returns the test of the unchanged program.
@@ -150,4 +166,24 @@ fn build_task(options: &TuneOptions, suite: &Suite, workbench: &Workbench) -> Re
         workbench,
     )?;
     Ok(options.harness.apply(vec![task], workbench)?.remove(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn partial_chart_does_not_replace_an_earlier_one() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("chart.svg");
+        for (svg, is_partial, expected) in [
+            ("first", true, "first"),
+            ("second", false, "second"),
+            ("third", true, "second"),
+        ] {
+            let is_written = write_chart(&file, svg, is_partial).unwrap();
+            assert_eq!(is_written, svg == expected);
+            assert_eq!(std::fs::read_to_string(&file).unwrap(), expected);
+        }
+    }
 }

@@ -33,7 +33,7 @@ impl Experiment<'_> {
     /// Returns an error if the harness fails.
     pub fn run(&self, parameter: Option<Parameter>) -> Result<Tuning> {
         // A signal between two rounds must leave a partial result too.
-        let _interrupts = Interrupts::watch()?;
+        let interrupts = Interrupts::watch()?;
         let seed_count = self.job.seeds.count();
         let mut tuning = Tuning {
             target: self.task.suite.clone(),
@@ -46,11 +46,17 @@ impl Experiment<'_> {
         let runs_all_seeds = self.task.config.seeds.is_some() && !has_trade_off(&tuning.target);
         let first_count = if runs_all_seeds { seed_count } else { 1 };
         while let Some(round) = tuning.next_round() {
-            match round {
-                Round::Try(settings) => self.measure(&settings, 0..first_count, &mut tuning)?,
+            let outcome = match round {
+                Round::Try(settings) => self.measure(&settings, 0..first_count, &mut tuning),
                 Round::Confirm(setting) => {
-                    self.measure(&[setting], first_count..seed_count, &mut tuning)?
+                    self.measure(&[setting], first_count..seed_count, &mut tuning)
                 }
+            };
+            // The signal itself can make a round fail, which must not cost the earlier results.
+            if outcome.is_err() && interrupts.arrived() {
+                tuning.is_interrupted = true;
+            } else {
+                outcome?;
             }
         }
         Ok(tuning)
@@ -86,7 +92,11 @@ impl Experiment<'_> {
             if let Some(reason) = result.skip_reason {
                 bail!("cannot measure {setting}. {reason}");
             }
-            tuning.is_interrupted |= std::mem::take(&mut result.is_interrupted);
+            if std::mem::take(&mut result.is_interrupted) {
+                tuning.is_interrupted = true;
+                // A run that was cut short has no usable metrics.
+                result.runs.retain(|run| !run.is_inconclusive());
+            }
             if !result.runs.is_empty() {
                 tuning.add(Trial { setting, result });
             }

@@ -101,13 +101,23 @@ pub fn has_trade_off(suite: &Suite) -> bool {
 impl Tuning {
     pub fn answer(&self) -> Answer<'_> {
         if self.is_interrupted {
-            return Answer::Interrupted;
+            Answer::Interrupted
+        } else {
+            self.answer_so_far()
         }
+    }
+
+    /// Returns the answer that the finished runs give. It is `Interrupted` only if they give none.
+    pub(crate) fn answer_so_far(&self) -> Answer<'_> {
         if let Some(trial) = self.failed_baseline() {
             return Answer::Fails(trial);
         }
         if self.measured_trials().next().is_none() {
-            return Answer::Fails(&self.trials[0]);
+            return if self.is_interrupted {
+                Answer::Interrupted
+            } else {
+                Answer::Fails(&self.trials[0])
+            };
         }
         match self.best() {
             None => Answer::NoLimits,

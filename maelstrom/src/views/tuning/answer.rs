@@ -17,11 +17,13 @@ const NARROW_ROOM_PERCENT: f64 = 5.0;
 impl TuningReport<'_> {
     pub(super) fn answer_text(&self) -> String {
         let name = self.tuning.target.short_name();
-        let no_difference = self
-            .tuning
-            .makes_no_difference()
+        let no_difference = (self.tuning.makes_no_difference() && !self.tuning.is_interrupted)
             .then(|| self.no_difference());
-        let sentences = match self.tuning.answer() {
+        let sentences = match self.tuning.answer_so_far() {
+            Answer::NoneMeets(closest) if self.tuning.is_interrupted => [
+                Some(format!("No row meets {name} yet.")),
+                Some(self.closest_row(closest)),
+            ],
             Answer::AlreadyMeets(trial) => [
                 no_difference,
                 Some(format!(
@@ -61,12 +63,23 @@ impl TuningReport<'_> {
                     "Test {name} has no limits on messages or latency, so the choice is yours."
                 )),
             ],
-            Answer::Interrupted => [
-                Some("Interrupted before the search had an answer.".to_owned()),
-                None,
-            ],
+            Answer::Interrupted => {
+                return "Interrupted before the search had an answer.".to_owned();
+            }
         };
-        Vec::from_iter(sentences.into_iter().flatten()).join(" ")
+        let answer = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+        if !self.tuning.is_interrupted {
+            return answer;
+        }
+        let text =
+            format!("The search was interrupted, so this is the best answer so far. {answer}");
+        let seed_count = self.tuning.seed_count;
+        match self.choice().map(|trial| trial.result.runs.len()) {
+            Some(runs) if runs < seed_count => {
+                format!("{text} It has run with only {runs} of {seed_count} seeds.")
+            }
+            _ => text,
+        }
     }
 
     fn all_trials_meet(&self) -> bool {
@@ -116,8 +129,12 @@ impl TuningReport<'_> {
         } else {
             ""
         };
+        format!("{trade_off}{}", self.closest_row(closest))
+    }
+
+    fn closest_row(&self, closest: &Trial) -> String {
         format!(
-            "{trade_off}The closest is {}: {}.",
+            "The closest is {}: {}.",
             closest.setting.label(),
             self.misses(closest)
         )
@@ -164,9 +181,7 @@ impl TuningReport<'_> {
 
     /// Says how far the chosen setting is from a limit, which is why a cheaper row may have lost.
     pub(super) fn room_note(&self) -> Option<String> {
-        let (Answer::AlreadyMeets(trial) | Answer::Change(trial)) = self.tuning.answer() else {
-            return None;
-        };
+        let trial = self.choice()?;
         let percent = 100.0 * (1.0 - trial.usage(&self.tuning.target)?.highest());
         Some(if percent < NARROW_ROOM_PERCENT {
             format!("That is within {NARROW_ROOM_PERCENT}% of a limit, so another run may miss it.")
@@ -232,7 +247,7 @@ impl TuningReport<'_> {
     }
 
     pub(super) fn next_command(&self) -> Option<String> {
-        let (trial, comment) = match self.tuning.answer() {
+        let (trial, comment) = match self.tuning.answer_so_far() {
             Answer::Change(trial) => (trial, "after your edit"),
             Answer::Fails(trial) => (trial, "explains the failure"),
             _ => return None,

@@ -85,7 +85,11 @@ impl TuningReport<'_> {
                 .filter(|pair| pair.median_ratio() <= EQUAL_LATENCY_RATIO)
                 .min_by(|a, b| a.mismatch().total_cmp(&b.mismatch()))
         };
-        let featured = self.tuning.answer().trial().map(|trial| &trial.setting);
+        let featured = self
+            .tuning
+            .answer_so_far()
+            .trial()
+            .map(|trial| &trial.setting);
         let mut trials = Vec::from_iter(self.tuning.measured_trials());
         trials.sort_by_key(|trial| Some(&trial.setting) != featured);
         trials.into_iter().find_map(compare)

@@ -71,20 +71,20 @@ impl TuningReport<'_> {
 
     pub fn to_json(&self, chart: Option<&Path>) -> Json {
         let tuning = self.tuning;
-        let (finding, choice) = match tuning.answer() {
-            Answer::AlreadyMeets(trial) => ("already-meets", Some(trial)),
-            Answer::Change(trial) => ("change", Some(trial)),
-            Answer::NoneMeets(_) => ("none-meets", None),
-            Answer::Fails(_) => ("fails", None),
-            Answer::NoLimits => ("no-limits", None),
-            Answer::Interrupted => ("interrupted", None),
+        let finding = match tuning.answer() {
+            Answer::AlreadyMeets(_) => "already-meets",
+            Answer::Change(_) => "change",
+            Answer::NoneMeets(_) => "none-meets",
+            Answer::Fails(_) => "fails",
+            Answer::NoLimits => "no-limits",
+            Answer::Interrupted => "interrupted",
         };
         json!({
             "test": tuning.target.short_name(),
             "bench": self.job.bench.name(),
             "parameter": tuning.parameter.as_ref().map(|parameter| &parameter.name),
             "finding": finding,
-            "choice": choice.map(|trial| setting_to_json(&trial.setting)),
+            "choice": self.choice().map(|trial| setting_to_json(&trial.setting)),
             "no-difference": tuning.makes_no_difference(),
             "answer": self.answer_text(),
             "caveat": self.caveat(),
@@ -94,6 +94,14 @@ impl TuningReport<'_> {
             "chart": chart.map(Path::to_string_lossy),
             "rows": Json::from_iter(tuning.trials.iter().map(|trial| self.trial_to_json(trial))),
         })
+    }
+
+    /// Returns the recommended trial. After an interruption, that is the best one so far.
+    fn choice(&self) -> Option<&Trial> {
+        match self.tuning.answer_so_far() {
+            Answer::AlreadyMeets(trial) | Answer::Change(trial) => Some(trial),
+            _ => None,
+        }
     }
 
     fn trial_to_json(&self, trial: &Trial) -> Json {
@@ -158,12 +166,8 @@ impl TuningReport<'_> {
     }
 
     fn row(&self, trial: &Trial, metrics: &[Metric]) -> Vec<String> {
-        let marker = match self.tuning.answer() {
-            Answer::AlreadyMeets(choice) | Answer::Change(choice)
-                if choice.setting == trial.setting =>
-            {
-                '→'
-            }
+        let marker = match self.choice() {
+            Some(choice) if choice.setting == trial.setting => '→',
             _ => ' ',
         };
         let mut cells = vec![format!(

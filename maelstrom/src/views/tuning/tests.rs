@@ -57,10 +57,6 @@ fn table_ends_with_the_factor_to_apply() {
 
 #[test]
 fn each_kind_of_program_gets_its_answer() {
-    let interrupted = Tuning {
-        is_interrupted: true,
-        ..search(None, |factor, _| batches(1.0, factor))
-    };
     let tunings = [
         search(None, |factor, _| batches(1.0, 0.499 * factor)),
         search(None, |factor, _| batches(17.0, 3.0 * factor)),
@@ -79,7 +75,6 @@ fn each_kind_of_program_gets_its_answer() {
         }),
         search(Some("MS=1,2"), |_, _| batches(1.0, 0.3)),
         search(Some("MS=1,2"), |_, _| crash()),
-        interrupted,
     ];
     let answers = tunings.map(|tuning| text(&tuning).split_once("\n\n").unwrap().1.to_owned());
     expect![[r#"
@@ -127,9 +122,7 @@ fn each_kind_of_program_gets_its_answer() {
         next:  MS=1 eddy test 3d --bin ./node
 
         Your program fails with every value of MS. Fix that first.
-        next:  MS=1 eddy test 3d --bin ./node
-
-        Interrupted before the search had an answer."#]].assert_eq(&answers.join("\n\n"));
+        next:  MS=1 eddy test 3d --bin ./node"#]].assert_eq(&answers.join("\n\n"));
 }
 
 #[test]
@@ -145,4 +138,26 @@ fn sudden_storm_points_to_the_timeouts() {
         _ => batches(10.0, factor),
     });
     assert!(text(&tuning).contains("the jump in messages at ×0.6"));
+}
+
+#[test]
+fn interrupted_search_gives_its_best_answer_so_far() {
+    let tunings = [
+        search(None, |factor, _| batches(1.0, factor)),
+        search(Some("MS=800,900"), |ms, _| batches(1.0, ms / 1000.0)),
+        search(Some("MS=1,2"), |_, _| crash()),
+    ];
+    let answers = tunings.map(|mut tuning| {
+        tuning.is_interrupted = true;
+        for trial in &mut tuning.trials {
+            trial.result.runs.truncate(1);
+        }
+        let text = text(&tuning);
+        text.split_once("\n\n").unwrap().1.replace('\n', " ")
+    });
+    expect![[r#"
+        The search was interrupted, so this is the best answer so far. Make your timers about 0.4 times as long. That meets 3d with 2.5 msgs/op. It has run with only 1 of 3 seeds. That leaves 17% of room below the nearest limit, for a busy machine. next:  eddy test 3d --bin ./node  # after your edit
+        The search was interrupted, so this is the best answer so far. No row meets 3d yet. The closest is 800: the median latency is 500 ms (limit 400) and the maximum latency is 900 ms (limit 600).
+        Interrupted before the search had an answer."#]]
+    .assert_eq(&answers.join("\n"));
 }
