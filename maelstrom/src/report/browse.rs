@@ -20,6 +20,7 @@ use maud::{Markup, html};
 use self::run::RunCache;
 use super::Comparison;
 use super::page::{self, percent_encode};
+use crate::exit::UsageError;
 use crate::http::{HTML, Hosts, Method, Request, Response, Site, TEXT};
 use crate::spec::official_tests;
 
@@ -109,6 +110,7 @@ impl StoreBrowser {
                 comparison.run_urls = vec![a_url, b_url];
                 Response::html(comparison.to_page())
             }
+            Err(error) if error.is::<UsageError>() => Response::text_error(400, &error.to_string()),
             Err(error) => Response::text_error(500, &format!("{error:#}")),
         }
     }

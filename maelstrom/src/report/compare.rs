@@ -12,6 +12,7 @@ use eddy_harness::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
+use super::same_workload::{Input, require_one_workload};
 use super::{BuildComparison, NamedRun, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric};
@@ -39,10 +40,12 @@ const MIN_CELL_CHARS: usize = 22;
 const QUEUEING_NOTE: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
+const UNKNOWN_NOTE: &str = "Unknown for saved results, which do not record them.";
+
 const NO_DETAILS_NOTE: &str =
     "There are no details, because a build's stored runs have been deleted.";
 
-/// A comparison of runs, which may use different programs and workloads.
+/// A comparison of runs of one workload, which may use different programs and options.
 #[derive(Clone, Debug)]
 pub struct Comparison {
     /// The comparison of the builds that the runs belong to.
@@ -60,7 +63,7 @@ pub struct Comparison {
 pub struct Section {
     /// The title.
     pub title: &'static str,
-    /// The rows. The options section lists only differences, so it is empty if all runs have the same options.
+    /// The rows. The options section lists only differences, so it is empty if all recorded options are the same.
     pub rows: Vec<ComparedRow>,
     /// A note to display below the rows.
     pub note: Option<&'static str>,
@@ -154,8 +157,8 @@ impl Comparison {
     ///
     /// # Errors
     ///
-    /// Returns an error if a directory does not contain a run, or if a file cannot be read. The error includes the
-    /// path.
+    /// Returns an error if a directory does not contain a run, if a file cannot be read, or if the workloads differ. The
+    /// error includes the path.
     pub fn from_runs(paths: &[PathBuf]) -> Result<Comparison> {
         let names = paths.iter().map(|path| NamedRun {
             name: path.clone(),
@@ -166,6 +169,7 @@ impl Comparison {
 
     /// Like [`from_runs`](Comparison::from_runs), but a store or a test stands for all runs of its latest build.
     pub fn from_named_runs(names: &[NamedRun]) -> Result<Comparison> {
+        require_one_workload(names.iter().map(Input::read))?;
         let paths = Vec::from_iter(names.iter().map(|name| name.path.clone()));
         let runs = ComparedRun::read_all(&paths)?;
         let measurements = runs
@@ -179,8 +183,9 @@ impl Comparison {
     ///
     /// # Errors
     ///
-    /// Returns an error that includes the path if a file cannot be read.
+    /// Returns an error if a file cannot be read, or if the workloads differ. The error names the file or the builds.
     pub fn from_builds(builds: BuildComparison) -> Result<Comparison> {
+        require_one_workload(builds.inputs())?;
         let runs = ComparedRun::read_all(&builds.example_runs())?;
         Ok(Comparison::new(builds, &runs))
     }
@@ -188,10 +193,19 @@ impl Comparison {
     fn new(builds: BuildComparison, runs: &[ComparedRun]) -> Comparison {
         let records = runs.iter().filter_map(ComparedRun::record);
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
-        let note = has_latency.then_some(QUEUEING_NOTE);
+        let lacks_record = |run: &ComparedRun| run.record().is_none();
+        let options_note = runs.iter().any(lacks_record).then_some(UNKNOWN_NOTE);
+        let note = if runs
+            .iter()
+            .all(|run| lacks_record(run) && run.history.is_empty())
+        {
+            options_note
+        } else {
+            has_latency.then_some(QUEUEING_NOTE)
+        };
         let sections = [
             ("runs", overview_rows(runs), None),
-            ("options that differ", option_rows(runs), None),
+            ("options that differ", option_rows(runs), options_note),
             ("figures", metric_rows(runs), None),
             ("latencies of ok operations (ms)", latency_rows(runs), note),
         ];
@@ -229,7 +243,7 @@ impl Comparison {
 
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
     /// hold the values of the first two runs, and `change` compares those two values. Further keys hold the
-    /// comparison of the builds.
+    /// comparison of the builds. A section is `null` if its rows are unknown.
     pub fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
@@ -243,7 +257,11 @@ impl Comparison {
         };
         let mut json = self.builds.to_json();
         for section in &self.sections {
-            json[section.title] = section.rows.iter().map(row).collect();
+            json[section.title] = if section.is_unknown() {
+                Json::Null
+            } else {
+                section.rows.iter().map(row).collect()
+            };
         }
         json
     }
@@ -278,6 +296,11 @@ impl Comparison {
 const STYLE: &str = include_str!("assets/compare.css");
 
 impl Section {
+    /// Returns whether the section is empty only because a run lacks the data.
+    fn is_unknown(&self) -> bool {
+        self.rows.is_empty() && self.note == Some(UNKNOWN_NOTE)
+    }
+
     /// Returns the display title. It differs from `title` only for the metrics section. That section's `title` is
     /// `figures`, an older name that the JSON output still uses as a key.
     fn heading(&self) -> &str {
@@ -335,7 +358,7 @@ fn table_lines(sections: &[Section], run_count: usize) -> Vec<Vec<String>> {
             lines.push(Vec::new());
         }
         lines.push(vec![section.heading().to_owned()]);
-        if section.rows.is_empty() {
+        if section.rows.is_empty() && !section.is_unknown() {
             lines.push(vec!["  none".to_owned()]);
         }
         for row in &section.rows {
@@ -403,7 +426,7 @@ fn render_section(section: &Section) -> Markup {
     }
     html! {
         h2 { (section.heading()) }
-        @if section.rows.is_empty() { p.quiet { "none" } } @else { (table.to_html()) }
+        @if !section.rows.is_empty() { (table.to_html()) } @else if !section.is_unknown() { p.quiet { "none" } }
         @if let Some(note) = section.note { p.quiet { (note) } }
     }
 }
@@ -459,8 +482,16 @@ fn option_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         };
         build_row(name, runs, |run| find_option(run).map(|(_, value)| value))
     });
-    rows.filter(|row| row.values.iter().any(|value| *value != row.values[0]))
-        .collect()
+    // A run without a record may have had any value, so it makes no option differ.
+    let differs = |row: &ComparedRow| {
+        let recorded_values: BTreeSet<&String> = runs
+            .iter()
+            .zip(&row.values)
+            .filter_map(|(run, value)| run.record().and(Some(value)))
+            .collect();
+        recorded_values.len() > 1
+    };
+    rows.filter(differs).collect()
 }
 
 fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {

@@ -34,6 +34,7 @@ pub(crate) mod modules;
 pub(crate) mod page;
 mod plot;
 mod rate;
+mod same_workload;
 mod timeline;
 
 use std::collections::BTreeSet;

@@ -70,7 +70,7 @@ impl BuildComparison {
     }
 
     /// Returns the number of runs that each build needs to settle the most important open metric.
-    /// Returns `None` if no metric is open, or if the workloads differ, which no run changes.
+    /// Returns `None` if no metric is open, or if only some builds record their workload.
     pub(super) fn needed_runs(&self) -> Option<usize> {
         let workload = &self.baseline().record().workload;
         if self

@@ -20,6 +20,7 @@ use eddy_harness::store::RunRecord;
 
 use self::build::{Build, conditions_of};
 use self::contrast::Contrast;
+use super::same_workload::{Input, require_one_workload};
 use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
 use crate::spec::SuiteTag;
 use crate::stored::{Measurement, Subject, finished_runs};
@@ -80,8 +81,11 @@ impl BuildComparison {
     ///
     /// # Errors
     ///
-    /// Returns a message if a run is on both sides, or if the runs of a side cannot be averaged.
+    /// Returns a message if the workloads differ, if a run is on both sides, or if the runs of a side cannot be
+    /// averaged.
     pub fn of_sides(sides: &[Vec<NamedRun>; 2]) -> Result<BuildComparison, String> {
+        require_one_workload(sides.iter().flatten().map(Input::read))
+            .map_err(|error| error.to_string())?;
         let builds = sides::of_choice(sides)?;
         Ok(BuildComparison::new(builds, Selection::Sides, Vec::new()))
     }
@@ -170,6 +174,13 @@ impl BuildComparison {
             Selection::LatestBuilds,
             omissions,
         ))
+    }
+
+    /// Returns each build's label and recorded workload.
+    pub(super) fn inputs(&self) -> impl Iterator<Item = Input> {
+        self.builds
+            .iter()
+            .map(|build| Input::recorded(&build.label, &build.record().workload))
     }
 
     /// Returns the build with which the others are compared.

@@ -138,11 +138,8 @@ fn exclusive_directory<'a>(side: &'a [NamedRun], names: &[NamedRun]) -> Option<&
 
 /// Returns the reason why the mean of two builds' runs would be meaningless, if there is one.
 fn conflict(a: &Build, b: &Build) -> Option<String> {
-    let workloads = [a, b].map(|build| build.record().workload.clone());
     if a.has_known_test() != b.has_known_test() {
         Some("only one of them records its test".to_owned())
-    } else if workloads[0] != workloads[1] {
-        Some(format!("their workloads are {}", list(workloads)))
     } else if a.bench() != b.bench() {
         let [first, second] = [a, b].map(|build| build.bench().phrase());
         Some(format!("one ran {first}, and the other {second}"))

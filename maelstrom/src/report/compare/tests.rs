@@ -187,3 +187,67 @@ fn long_programs_in_one_directory_remain_distinguishable() {
     );
     assert_eq!(fit_cells(&cells, 100), cells);
 }
+
+/// Saves results that count the operations `functions`, and whose checker reports `key`.
+fn save_results(parent: &TempDir, name: &str, functions: &[&str], key: &str) -> PathBuf {
+    let by_f = String::from_iter(functions.iter().map(|f| format!(":{f} {{:count 1}} ")));
+    let text = format!("{{:valid? true, :stats {{:by-f {{{by_f}}}}}, :workload {{:{key} 0}}}}");
+    let path = parent.path().join(name);
+    std::fs::write(&path, text).unwrap();
+    path
+}
+
+#[test]
+fn options_of_saved_results_are_unknown() {
+    let temp_dir = tempfile::tempdir().unwrap();
+    let [a, b] =
+        ["a.edn", "b.edn"].map(|name| save_results(&temp_dir, name, &["add"], "stable-count"));
+    let run = create_run(&temp_dir, "run", ONE_ADD, 5.0, true);
+    for paths in [[a.clone(), b], [run.path().to_owned(), a]] {
+        let comparison = Comparison::from_runs(&paths).unwrap();
+        let text = comparison.to_text();
+        assert!(text.contains("options that differ\n  Unknown"), "{text}");
+        let page = comparison.to_page();
+        assert!(
+            page.contains("differ</h2><p class=\"quiet\">Unknown"),
+            "{page}"
+        );
+        assert_eq!(
+            comparison.to_json().get("options that differ"),
+            Some(&Json::Null)
+        );
+    }
+}
+
+#[test]
+fn different_workloads_are_refused() {
+    let temp_dir = tempfile::tempdir().unwrap();
+    let set = create_run(&temp_dir, "set", ONE_ADD, 5.0, true);
+    let echo = create_run(&temp_dir, "echo", ONE_ADD, 5.0, true);
+    let mut record = echo.record().unwrap().unwrap();
+    record.workload = "echo".to_owned();
+    std::fs::write(echo.file("test.json"), json!(record).to_string()).unwrap();
+    let saved_set = save_results(&temp_dir, "set.edn", &["add", "read"], "stable-count");
+    let counter = save_results(&temp_dir, "counter.edn", &["add", "read"], "final-reads");
+    let kafka = save_results(&temp_dir, "kafka.edn", &["poll", "send"], "unseen");
+    for paths in [
+        [set.path().to_owned(), echo.path().to_owned()],
+        [set.file("results.edn"), echo.file("results.edn")],
+        [set.path().to_owned(), kafka.clone()],
+        [saved_set, counter.clone()],
+        [counter, kafka],
+    ] {
+        let sides = paths.clone().map(|path| {
+            vec![NamedRun {
+                name: path.clone(),
+                path,
+            }]
+        });
+        let error = Comparison::from_runs(&paths).unwrap_err().to_string();
+        assert!(error.contains("their workloads differ"), "{error}");
+        for path in &paths {
+            assert!(error.contains(&format!("{} (", path.display())), "{error}");
+        }
+        assert_eq!(BuildComparison::of_sides(&sides).unwrap_err(), error);
+    }
+}
