@@ -53,6 +53,7 @@ mod spec;
 mod stored;
 mod suite;
 mod table;
+mod toml_file;
 mod tuning;
 mod views;
 mod workbench;

@@ -13,9 +13,13 @@ use super::Program;
 use crate::history::read_text;
 use crate::spec::shell_quote;
 use crate::suite::Suite;
+use crate::toml_file;
 
 /// The name of the file that maps challenges to programs.
 pub(super) const FILE_NAME: &str = "scorecard.toml";
+
+/// What a correct file looks like, for error messages.
+const FORMAT: &str = r#"lines such as broadcast = "bin/gossip --interval 500""#;
 
 /// Maelstrom's workloads that are not among Fly.io's challenges. Each is also the name of a suite.
 const OTHER_WORKLOADS: [&str; 4] = ["g-set", "pn-counter", "lin-kv", "txn-list-append"];
@@ -56,7 +60,7 @@ pub(super) fn format_entry(suite: &Suite, interpreter: Option<&str>, path: &str)
 ///
 /// Returns an error if the file is invalid or names a program that cannot run.
 pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
-    let commands: BTreeMap<String, String> = toml::from_str(&read_text(file)?)?;
+    let commands: BTreeMap<String, String> = toml_file::parse(&read_text(file)?, FORMAT)?;
     let suites = Suite::official();
     let mut known_keys: Vec<&str> = suites.iter().flat_map(lookup_keys).collect();
     known_keys.extend(OTHER_WORKLOADS);

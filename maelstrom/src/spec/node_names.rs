@@ -46,7 +46,13 @@ fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
     if let Some(file) = &config.nodes_file {
         let path = file.display();
         let text = read_text(file).map_err(|error| format!("--nodes-file {path}: {error:#}"))?;
-        names.extend(names_in_file(&text).map(str::to_owned));
+        for (index, line) in text.lines().enumerate() {
+            for name in names_in_file(line) {
+                validate_name(name)
+                    .map_err(|error| format!("--nodes-file {path}: line {}: {error}", index + 1))?;
+                names.push(name.to_owned());
+            }
+        }
         if names.is_empty() {
             return Err(format!(
                 "--nodes-file {path} names no nodes: expected one name on each line"
@@ -125,6 +131,19 @@ mod tests {
                 "{text:?}"
             );
         }
+    }
+
+    #[test]
+    fn bad_name_in_a_file_is_reported_with_its_line() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "# my nodes\n[n0]\n").unwrap();
+        let config = TestConfig {
+            nodes_file: Some(file.path().to_owned()),
+            ..TestConfig::default()
+        };
+        let error = node_names(&config).unwrap_err();
+        let place = format!("--nodes-file {}: line 2: ", file.path().display());
+        assert!(error.starts_with(&place), "{error}");
     }
 
     #[test]

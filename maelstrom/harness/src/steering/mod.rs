@@ -18,6 +18,7 @@
 mod compat;
 mod schedule;
 mod source;
+mod syntax;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;

@@ -17,9 +17,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use serde_json::Value as Json;
-
-use super::{Command, IssuedCommand, Steering};
+use super::{Command, IssuedCommand, Steering, syntax};
 use crate::limits::SECONDS_OR_RUNS;
 
 /// A command and the time at which to execute it.
@@ -43,8 +41,7 @@ impl ScheduledCommand {
     }
 
     fn parse(line: &str) -> Result<ScheduledCommand, String> {
-        let mut entry: Json = serde_json::from_str(line).map_err(|error| error.to_string())?;
-        let fields = entry.as_object_mut().ok_or("expected an object")?;
+        let mut fields = syntax::parse_object(line)?;
         let at = fields.remove("at").unwrap_or_default();
         // `SECONDS_OR_RUNS` is the largest number of seconds that a user may enter. (It also limits numbers of runs.)
         let at = at
@@ -56,7 +53,7 @@ impl ScheduledCommand {
                     "\"at\" must be the time in seconds, such as 3.2, and at most {SECONDS_OR_RUNS}"
                 )
             })?;
-        let command = serde_json::from_value(entry).map_err(|error| error.to_string())?;
+        let command = syntax::parse_command(fields)?;
         Ok(ScheduledCommand { at, command })
     }
 }
@@ -145,8 +142,8 @@ impl Schedule {
     /// Returns an error with the line number if a line is not a valid command for that cluster.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
         let mut commands = Vec::new();
-        for (line_index, line) in text.lines().map(str::trim).enumerate() {
-            if line.is_empty() || line.starts_with('#') {
+        for (line_index, line) in text.lines().enumerate() {
+            if line.trim().is_empty() || line.trim_start().starts_with('#') {
                 continue;
             }
             let with_line_number = |error: String| format!("line {}: {error}", line_index + 1);
@@ -242,8 +239,22 @@ mod tests {
     #[test]
     fn parse_error_includes_line_number_and_reason() {
         for (line, expected) in [
-            ("kill n1", "expected"),
-            ("[1]", "an object"),
+            ("kill n1", "`kill n1` is not a JSON object: expected one"),
+            (r#"[{"at":1,"do":"heal"}]"#, "not a JSON array"),
+            ("[\n{\"at\":1,\"do\":\"heal\"}\n]", "not a JSON array"),
+            ("{\n\"at\":1}", "ends before its object does"),
+            (r#"  {"at":1,"é":"heal"},"#, "unexpected `,` in column 22"),
+            (r#"{"at":1}"#, "\"do\" must name the command"),
+            (r#"{"at":1,"do":"kil"}"#, "did you mean kill?"),
+            (r#"{"at":1,"do":"cut"}"#, "\"groups\" is missing"),
+            (
+                r#"{"at":1,"do":"lose","share":"x"}"#,
+                "\"share\" cannot be \"x\"",
+            ),
+            (
+                r#"{"at":1,"do":"drop","message":{}}"#,
+                "\"message\" cannot be {}",
+            ),
             (r#"{"do":"heal"}"#, "\"at\" must be the time"),
             (r#"{"at":-1,"do":"heal"}"#, "\"at\" must be the time"),
             (r#"{"at":1e19,"do":"heal"}"#, "at most 1,000,000,000,000"),
@@ -253,7 +264,10 @@ mod tests {
             ),
             (r#"{"at":1,"do":"explode"}"#, "explode"),
             (r#"{"at":1,"do":"kill"}"#, "node"),
-            (r#"{"at":1,"do":"kill","node":"n1","x":1}"#, "`x`"),
+            (
+                r#"{"at":1,"do":"kill","node":"n1","x":1}"#,
+                "no field \"x\"",
+            ),
             (
                 r#"{"at":1,"do":"kill","node":"n9"}"#,
                 "there are n0, n1, n2",
@@ -283,6 +297,7 @@ mod tests {
             let error = Schedule::parse(&text, &nodes()).expect_err(line);
             assert!(error.starts_with("line 3: "), "{error}");
             assert!(error.contains(expected), "{line}: {error}");
+            assert!(!error.contains("at line"), "{error}");
         }
     }
 }

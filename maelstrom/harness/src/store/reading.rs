@@ -13,6 +13,7 @@ use super::{
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
+use crate::json_error;
 use crate::limits::STORED_FILE_BYTES;
 use crate::trace::{Log, RecoveryRecord, StateLog};
 use crate::warning::{RecoveryObservation, Warning, WarningKind};
@@ -34,7 +35,8 @@ impl RunDirectory {
         }
         let read = || -> Result<RunRecord> {
             let text = self.read(RECORD_FILE)?;
-            Ok(serde_json::from_str(&text)?)
+            serde_json::from_str(&text)
+                .map_err(|error| json_error::in_file(error, "the options of a test"))
         };
         let record = read().with_context(|| format!("the record of a run {}", path.display()))?;
         Ok(Some(record))

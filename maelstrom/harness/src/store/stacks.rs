@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RunDirectory;
 use crate::host::file_names;
+use crate::json_error;
 use crate::stacks::Stacks;
 
 /// The name of the file that holds the summary of the stacks.
@@ -64,7 +65,7 @@ impl RunDirectory {
     #[doc(hidden)]
     pub fn stacks(&self) -> Result<Stacks> {
         self.read_optional(STACKS_FILE, |file| {
-            let Versioned { version, content } = serde_json::from_reader(file)?;
+            let Versioned { version, content } = serde_json::from_reader(file).map_err(|error| json_error::in_file(error, "stacks"))?;
             ensure!(
                 version <= VERSION,
                 "this Eddy reads stacks up to version {VERSION}, but the file's version is {version}"

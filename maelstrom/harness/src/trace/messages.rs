@@ -20,6 +20,7 @@ use serde_json::{Map, Value as Json};
 
 use super::events::{MessageEvent, Text};
 use crate::history::{History, Process};
+use crate::json_error;
 use crate::limits::{Quota, read_recorded_line};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
@@ -154,7 +155,7 @@ impl MessageTable {
                 }
                 Ok((event, writer)) => table.add_event(event, writer),
                 Err(_) if !line.ends_with('\n') => table.is_truncated = true,
-                Err(error) => return Err(error).with_context(|| format!("line {line_number}")),
+                Err(error) => return Err(json_error::in_line(&error, line_number, "a message")),
             }
         }
         table.is_truncated |= quota.is_exhausted();
@@ -581,6 +582,9 @@ mod tests {
     fn malformed_line_is_an_error() {
         let log = "[1,2]\nhello\n";
         let error = MessageTable::read(log.as_bytes()).unwrap_err();
-        assert_eq!(format!("{error}"), "line 2");
+        assert_eq!(
+            format!("{error:#}"),
+            "line 2, column 1: this is not JSON: expected a message in the format that Eddy writes"
+        );
     }
 }

@@ -6,7 +6,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
@@ -17,6 +17,7 @@ use super::{Log, LogLine};
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::history::{History, Kind, Process};
+use crate::json_error;
 use crate::limits::RECORDED_MESSAGE_BYTES;
 
 /// The current version of the file format.
@@ -176,13 +177,14 @@ impl RecoveryRecord {
         let mut text = BufReader::new(GzDecoder::new(file)).take(UNCOMPRESSED_BYTES_MAX);
         let mut first_line = String::new();
         text.read_line(&mut first_line)?;
-        let header: Header<Json> = serde_json::from_str(&first_line).context("line 1")?;
+        let describe = |error| json_error::in_line(&error, 1, "the record of a recovery check");
+        let header: Header<Json> = serde_json::from_str(&first_line).map_err(describe)?;
         ensure!(
             header.version <= VERSION,
             "the file has version {}, but this Eddy reads only version {VERSION}",
             header.version
         );
-        let mut record: RecoveryRecord = serde_json::from_value(header.record).context("line 1")?;
+        let mut record: RecoveryRecord = serde_json::from_value(header.record).map_err(describe)?;
         text.read_to_end(&mut record.messages)?;
         record.is_truncated |= text.limit() == 0;
         Ok(record)

@@ -5,6 +5,7 @@ use std::io::BufRead;
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
+use crate::json_error;
 use crate::limits::{Quota, read_recorded_line};
 
 #[derive(Deserialize)]
@@ -60,7 +61,7 @@ pub(super) fn read(
         if result.is_err() && !line.ends_with('\n') {
             break;
         }
-        result.with_context(|| format!("line {line_number}"))?;
+        result.map_err(|error| json_error::in_line(&error, line_number, plural_noun))?;
     }
     Ok(quota)
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// The modules of each layer, from the lowest layer to the highest.
 const LAYERS: [&str; 9] = [
-    "clock decisions limits names panics progress screen seed skip stacks stderr svg terminal text time_limit",
+    "clock decisions json_error limits names panics progress screen seed skip stacks stderr svg terminal text time_limit",
     "generator host nemesis net service steering trace",
     "observer warning",
     "check metrics store workload",
