@@ -111,7 +111,7 @@ impl GoalPolicy {
 /// shell would split it.
 fn deserialize_args<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
-    #[serde(untagged)]
+    #[serde(untagged, expecting = "expected a string or a list of strings")]
     enum Words {
         Text(String),
         List(Vec<String>),
@@ -171,7 +171,8 @@ impl Suite {
     ///
     /// Returns an error if the text is not a valid suite file. The error includes the line and what was expected.
     pub fn parse(text: &str) -> Result<Vec<Suite>> {
-        let file: SuiteFile = toml::from_str(text)?;
+        let format = r#"[[suite]] tables with name, bin and options, as in name = "echo""#;
+        let file: SuiteFile = crate::toml_file::parse(text, format)?;
         Ok(file.suite)
     }
 
@@ -346,6 +347,8 @@ mod tests {
         for ((original, mistake), expected) in [
             (("max = 5", "maximum = 5"), "there is no metric maximum"),
             (("Lee'", "Lee"), "unclosed quote"),
+            (("[[suite]]", "[suite]"), "expected [[suite]] tables"),
+            (("\"two words\"", "2"), "expected a string or a list"),
             (("options =", "option ="), "unknown field `option`"),
             (("bin = \"node\"", ""), "missing field `bin`"),
         ] {
