@@ -243,7 +243,7 @@ impl Comparison {
 
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
     /// hold the values of the first two runs, and `change` compares those two values. Further keys hold the
-    /// comparison of the builds. A section is `null` if its rows are unknown.
+    /// comparison of the builds. `unknown` lists the sections that are empty because a run lacks their data.
     pub fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
@@ -257,12 +257,10 @@ impl Comparison {
         };
         let mut json = self.builds.to_json();
         for section in &self.sections {
-            json[section.title] = if section.is_unknown() {
-                Json::Null
-            } else {
-                section.rows.iter().map(row).collect()
-            };
+            json[section.title] = section.rows.iter().map(row).collect();
         }
+        let unknown_sections = self.sections.iter().filter(|section| section.is_unknown());
+        json["unknown"] = unknown_sections.map(|section| section.title).collect();
         json
     }
 

@@ -259,6 +259,28 @@ fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
 
 #[test]
 #[ignore = "needs Python and ptrace"]
+fn our_solution_is_not_the_previous_build_of_a_users_program() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    let test = "test 3b --bin maelstrom-broadcast --seeds 1 --node-count 2 --time-limit 3";
+    run_eddy(&dir, test, 0);
+    fs::remove_dir_all(dir.path().join("store/broadcast")).unwrap();
+    let metrics_file = dir.path().join("store/metrics.jsonl");
+    let metrics = fs::read_to_string(&metrics_file).unwrap();
+    let as_ours = metrics.replace(r#""our-solution":false"#, r#""our-solution":true"#);
+    assert_ne!(metrics, as_ours);
+    fs::write(metrics_file, as_ours).unwrap();
+
+    let program = dir.path().join("maelstrom-broadcast");
+    let source = fs::read_to_string(&program).unwrap();
+    write_executable(&program, source.replace("in peers:", "in peers * 2:"));
+    assert!(!run_eddy(&dir, test, 0).contains("previous build"));
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
 fn builds_are_compared_on_seeds_that_are_not_stored() {
     if !can_simulate() {
         return;

@@ -141,6 +141,11 @@ impl Build {
         &self.runs[0].tags
     }
 
+    pub(super) fn is_our_solution(&self) -> bool {
+        let mut suites = self.tags().iter().map(|tag| &tag.suite);
+        suites.any(|suite| suite.is_final_or_simple_solution)
+    }
+
     /// Returns whether the runs record their program's version. Those of a Maelstrom that the user started do not.
     pub(super) fn has_known_version(&self) -> bool {
         self.record().program_stamp.is_some()

@@ -116,7 +116,7 @@ impl BuildComparison {
     }
 
     /// Compares the build that has just produced `result` with the previous build under the same options. Returns
-    /// `None` if there is no such build.
+    /// `None` if there is no such build. Our solutions are not earlier builds of a user's program.
     pub fn of_result(store: &Path, result: &SuiteResult) -> Option<BuildComparison> {
         let directory = result.runs.first()?.directory.as_ref()?;
         let subject = Subject::Test(result.suite.name.clone());
@@ -129,7 +129,10 @@ impl BuildComparison {
         // Move the build of `result` to the front, and keep the order of the others.
         builds[..=position].rotate_right(1);
         let conditions = conditions_of(builds[0].record());
-        builds.retain(|build| conditions_of(build.record()) == conditions);
+        let is_ours = builds[0].is_our_solution();
+        builds.retain(|build| {
+            conditions_of(build.record()) == conditions && build.is_our_solution() == is_ours
+        });
         BuildComparison::from_newest_first(builds).filter(|comparison| comparison.builds.len() > 1)
     }
 

@@ -212,10 +212,9 @@ fn options_of_saved_results_are_unknown() {
             page.contains("differ</h2><p class=\"quiet\">Unknown"),
             "{page}"
         );
-        assert_eq!(
-            comparison.to_json().get("options that differ"),
-            Some(&Json::Null)
-        );
+        let json = comparison.to_json();
+        assert_eq!(json["options that differ"], json!([]));
+        assert_eq!(json["unknown"][0], "options that differ");
     }
 }
 
