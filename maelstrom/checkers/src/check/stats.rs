@@ -4,6 +4,7 @@
 //! none of its operations succeeded. An untested function makes the run invalid, even if the
 //! workload's own checker found no anomaly.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::{Analysis, Verdict};
@@ -128,8 +129,11 @@ impl Analysis for StatsAnalysis {
     }
 
     fn explanation(&self) -> Option<String> {
-        let lines: Vec<_> = self
-            .functions_without_success()
+        // The first line becomes the headline, so it is about the most frequent function.
+        let mut functions = Vec::from_iter(self.functions_without_success());
+        functions.sort_by_key(|(_, counts)| Reverse(counts.total()));
+        let lines: Vec<_> = functions
+            .into_iter()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.first_errors.get(f) {
                     Some(error) => format!(". The first error: {}", describe_error(error)),
@@ -213,6 +217,13 @@ mod tests {
         let results = valid.to_edn();
         let crash = results.get("by-f").and_then(|by_f| by_f.get("crash"));
         assert_eq!(crash.unwrap().get("valid?"), Some(&Value::Bool(false)));
+    }
+
+    #[test]
+    fn most_frequent_function_without_success_comes_first() {
+        let failure = |f: &str| format!("0 invoke {f} 1\n0 fail {f} 1\n");
+        let stats = check(&history(&["cas", "write", "write"].map(failure).concat()));
+        assert!(stats.explanation().unwrap().starts_with("no write"));
     }
 
     #[test]

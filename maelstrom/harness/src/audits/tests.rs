@@ -315,7 +315,14 @@ fn offsets_must_be_listed_at_least_once() {
         ]
     );
     assert_eq!(warnings_for(&[timeout, refusal]), [""; 0]);
-    for excuse in [success, "nemesis info pause :one\n"] {
+    let failed_send = "0 invoke send [[:send \"k\" 1]]\n0 info send [[:send \"k\" 1]]\n";
+    let failed_poll = "1 invoke poll [[:poll]]\n1 fail poll [[:poll]]\n";
+    for excuse in [
+        success,
+        "nemesis info pause :one\n",
+        failed_send,
+        failed_poll,
+    ] {
         assert_eq!(warnings_for(&[excuse, &timeout.repeat(3)]), [""; 0]);
     }
 }

@@ -4,7 +4,7 @@
 
 use super::SEEK_TO_BEGINNING;
 use crate::check::silence::is_timeout;
-use crate::history::Operation;
+use crate::history::{Kind, Operation};
 use crate::observer::{Event, Observer};
 use crate::warning::{Warning, WarningKind, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
@@ -26,7 +26,15 @@ impl Observer for UnlistedOffsets {
 
 impl Audit for UnlistedOffsets {
     fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        if self.has_seen_command || !run.faults.is_empty() {
+        // If sends or polls never succeed either, the run is already invalid, and they are the larger problem.
+        let never_succeeds = |f: &str| {
+            let mut entries = run.history.clients().filter(|op| op.f == f).peekable();
+            entries.peek().is_some() && entries.all(|op| op.kind != Kind::Ok)
+        };
+        if self.has_seen_command
+            || !run.faults.is_empty()
+            || ["send", "poll"].into_iter().any(never_succeeds)
+        {
             return Vec::new();
         }
         let problems: Option<Vec<String>> = run
