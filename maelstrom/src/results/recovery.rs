@@ -132,9 +132,8 @@ impl RunResult {
     fn describe_anomaly(&self) -> String {
         let headline = match self.verdict() {
             Some(Verdict::Valid) => "Valid on Maelstrom, but the history proves a bug",
-            Some(Verdict::Unknown) => {
-                "An anomaly, but no verdict because Maelstrom's checker crashes on this run"
-            }
+            // Maelstrom's checker would crash on the history, which does not weaken the proof.
+            Some(Verdict::Unknown) => "The history proves a bug",
             _ => "Invalid",
         };
         self.with_explanation(headline)
@@ -282,6 +281,13 @@ mod tests {
             run.bug_reason().unwrap(),
             "Stuck: evidence. The run is also invalid: cause."
         );
+    }
+
+    #[test]
+    fn anomaly_is_a_proof_although_the_verdict_is_unknown() {
+        let mut run = run_with_warning(&["lost-write"], WarningKind::LateReply, true);
+        run.metrics.as_mut().unwrap().verdict = Verdict::Unknown;
+        assert_eq!(run.reason(), "The history proves a bug: cause.");
     }
 
     #[test]
