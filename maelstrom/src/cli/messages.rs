@@ -78,7 +78,14 @@ pub(super) struct MessagesOptions {
 
 pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     let path = &*run_argument::resolve(&options.run, DEFAULT_STORE.as_ref())?;
-    let (directory, table) = read_table(path)?;
+    let directory = if path.is_file() {
+        path.parent().unwrap_or(Path::new(""))
+    } else {
+        path
+    };
+    // A run that aborted early has no history, and a `messages.jsonl` may have been copied without it.
+    let history = RunDirectory::open(directory).history().unwrap_or_default();
+    let table = read_table(path, &history)?;
     let recovery = RunDirectory::open(directory).recovery()?;
     let table = table.continued(&recovery.messages[..])?;
     // `store/latest` is normally a symbolic link. Warn if it is a real directory, which may hold an older run.
@@ -95,7 +102,7 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     let options = &MessagesOptions {
         operation: options
             .operation
-            .map(|index| invocation_index(directory, index)),
+            .map(|index| invocation_index(&history, index)),
         ..options.clone()
     };
     let log = options.read_log_lines(directory, &recovery)?;
@@ -104,40 +111,28 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         eprint_line(format_args!("warning: {warning}"));
     }
     let entries = options.entries(&table, &log, &states);
-    print_lines(entries.map(|entry| entry.to_line(&table, &recovery, options.json)));
+    print_lines(entries.map(|entry| entry.to_line(&table, &recovery, &history, options.json)));
     Ok(0)
 }
 
-/// Reads the messages at `path`, which is a message log or the directory of a run. Returns the
-/// run's directory and the messages.
-fn read_table(path: &Path) -> Result<(&Path, MessageTable)> {
+/// Reads the messages at `path`, which is a message log or the directory of a run.
+fn read_table(path: &Path, history: &History) -> Result<MessageTable> {
     if path.is_file() {
-        let directory = path.parent().unwrap_or(Path::new(""));
-        return Ok((directory, read_message_log(path)?));
+        return read_message_log(path);
     }
-    // `read_messages` needs the history only if the run comes from Maelstrom. A run that aborted
-    // early has no history, so treat an unreadable history as empty.
-    let run = RunDirectory::open(path);
-    let history = if run.is_maelstrom_run() {
-        run.history().unwrap_or_default()
-    } else {
-        History::default()
-    };
-    let Some(table) = read_messages(path, &history)? else {
+    let Some(table) = read_messages(path, history)? else {
         return Err(usage_error(format_args!(
             "there is no {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
             path.join(MESSAGES_FILE).display()
         )));
     };
-    Ok((path, table))
+    Ok(table)
 }
 
 /// Returns the history index of an operation's invocation. `index` may be the index of either the invocation or the
 /// completion. The message log identifies an operation by its invocation, but a user may copy a completion's index from
 /// an anomaly report.
-fn invocation_index(directory: &Path, index: usize) -> usize {
-    // The history may be missing if the user passed only a `messages.jsonl` file.
-    let history = RunDirectory::open(directory).history().unwrap_or_default();
+fn invocation_index(history: &History, index: usize) -> usize {
     let invocation = history
         .get(index)
         .and_then(|entry| history.invocation(entry));

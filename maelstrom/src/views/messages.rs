@@ -3,6 +3,7 @@
 use eddy_harness::trace::{LogLine, MessageRow, MessageTable, NodeState, Phase, RecoveryRecord};
 use serde_json::json;
 
+use crate::history::History;
 use crate::net::Fate;
 
 /// One line of the output.
@@ -18,11 +19,12 @@ impl Entry<'_> {
         &self,
         table: &MessageTable,
         recovery: &RecoveryRecord,
+        history: &History,
         is_json: bool,
     ) -> String {
         match self {
             Entry::Message(row) if is_json => json_line(table, row, recovery.phase_of(row.id)),
-            Entry::Message(row) => text_line(table, row),
+            Entry::Message(row) => text_line(table, row, history),
             Entry::Log(line) => log_line(line, is_json),
             Entry::State(state) => state_line(state, is_json),
         }
@@ -40,7 +42,16 @@ pub fn micros_to_secs(micros: i64) -> f64 {
     micros as f64 / 1e6
 }
 
-fn text_line(table: &MessageTable, row: &MessageRow) -> String {
+/// Returns the number by which explanations and checkers cite an operation, which is the history index of its completion.
+/// An operation without a known completion keeps the index of its invocation.
+fn operation_number(history: &History, invocation: usize) -> usize {
+    history
+        .get(invocation)
+        .and_then(|entry| history.completion(entry))
+        .map_or(invocation, |completion| completion.index)
+}
+
+fn text_line(table: &MessageTable, row: &MessageRow, history: &History) -> String {
     let [src, dest] = table.ends(row);
     let alias = if row.is_relayed() {
         format!(" as {}", table.endpoints[row.named_src])
@@ -54,6 +65,7 @@ fn text_line(table: &MessageTable, row: &MessageRow) -> String {
     let duplicate_note = if row.is_duplicated { " twice" } else { "" };
     let operation = row
         .operation
+        .map(|invocation| operation_number(history, invocation))
         .map_or(String::new(), |index| format!(" (operation {index})"));
     format!(
         "{:>7} {:>11.6} s {delay_or_fate}  {src}{alias} → {dest}{duplicate_note}  {}{operation}",
@@ -139,10 +151,10 @@ mod tests {
     fn line_shows_times_endpoints_body_and_operation() {
         let table = MessageTable::read(LOG.as_bytes()).unwrap();
         assert_eq!(
-            text_line(&table, &table.rows[0]),
+            text_line(&table, &table.rows[0], &History::default()),
             "      1    0.001204 s     0.107 ms  c3 → n1  {\"type\":\"read\",\"msg_id\":1} (operation 12)"
         );
-        let line = text_line(&table, &table.rows[1]);
+        let line = text_line(&table, &table.rows[1], &History::default());
         assert!(line.contains(" partitioned  n1 → n10  "), "{line}");
         let json = json_line(&table, &table.rows[1], None);
         assert!(

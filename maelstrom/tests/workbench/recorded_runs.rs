@@ -114,6 +114,24 @@ fn is_result_of(reply: &Json, completion: &Json) -> bool {
     }
 }
 
+#[test]
+fn messages_number_operations_as_the_analysis_does() {
+    let numbers = |text: String| -> BTreeSet<usize> {
+        text.split("operation ")
+            .skip(1)
+            .filter_map(|rest| rest.split([' ', ')', ',']).next()?.parse().ok())
+            .collect()
+    };
+    let mut cited_count = 0;
+    for (name, stores) in finished_runs() {
+        let cited = numbers(stores.text("analyze store"));
+        let listed = numbers(stores.text("messages store"));
+        assert!(cited.is_subset(&listed), "{name}: {cited:?}");
+        cited_count += cited.len();
+    }
+    assert!(cited_count > 0);
+}
+
 /// This test knows the workloads' messages and nothing of how Eddy finds a link.
 #[test]
 fn every_request_is_linked_to_its_own_operation() {

@@ -454,9 +454,7 @@ impl Report<'_, '_> {
                 ("a'", self.parsed.ops[edge.from].completion.to_edn()),
                 ("b", invocation.to_edn()),
             ]);
-            let invocation_index = invocation.index;
-            let text = format!("{from} ended before {to} began (operation {invocation_index})");
-            return (edn, text);
+            return (edn, format!("{from} ended before {to} began"));
         };
         let message_value = self.message_edn(key, message);
         let key_value = self.key_edn(key);
