@@ -18,12 +18,8 @@ pub const RULES: &[(&str, Rule)] = &[
     ("cause: overwritten", overwrites_linked_write),
     ("cause: lost-update", overwrites_linked_write),
     ("cause: stale-service-read", |s, _| {
-        // The final reads of a counter are interchangeable, so only one of them is cited.
-        let is_final_read =
-            |message: &Message| s.story()["anomaly"] == "wrong-sum" && message.is("read");
         s.cited_requests().any(|read| {
-            let is_for_reads = s.open_at(read).all(is_final_read) && s.open_at(read).count() > 0;
-            read.is_to_service() && (is_for_reads || s.is_sent_for_cited(read))
+            read.is_to_service() && (s.is_sent_for_reads(read) || s.is_sent_for_cited(read))
         })
     }),
     ("cause: never-resent", |s, _| {
@@ -37,8 +33,10 @@ pub const RULES: &[(&str, Rule)] = &[
         })
     }),
     ("% forwarded the % to %.", |s, w| {
-        s.cited()
-            .is_some_and(|cited| cited.goes(w[0], w[2]) && (cited.is_relayed || s.is_linked(cited)))
+        s.cited().is_some_and(|cited| {
+            let is_among_reads = w[1] == "read" && s.is_sent_for_reads(cited);
+            cited.goes(w[0], w[2]) && (cited.is_relayed || is_among_reads || s.is_linked(cited))
+        })
     }),
     // Replays.
     ("with the dropped message delivered", |s, _| {
@@ -142,6 +140,21 @@ impl<'a> Sentence<'a> {
                 || !open.is_from_client() && self.is_sent_for_cited(open)
         };
         open().count() > 0 && open().all(is_cited)
+    }
+
+    /// Returns whether a node sent `message` while a cited request was open, and no open request wrote to its key.
+    /// Concurrent reads are interchangeable, so only one of them is cited.
+    fn is_sent_for_reads(&self, message: &Message) -> bool {
+        let is_cited = |open: &Message| self.cited_requests().any(|cited| cited.id == open.id);
+        let key = &message.body["key"];
+        let has_own_key = self
+            .open_at(message)
+            .any(|open| is_cited(open) && open.body["key"] == *key);
+        let is_harmless = |open: &Message| {
+            (writes(open).is_empty() && !open.is("add"))
+                || (has_own_key && open.body["key"] != *key)
+        };
+        self.open_at(message).any(is_cited) && self.open_at(message).all(is_harmless)
     }
 
     /// Returns whether `message` was sent for a cited request, or holds a value that only such a request wrote.

@@ -5,12 +5,19 @@
 //! - a value that only one operation of the run sent, or
 //! - a message that a node sent while it had no other request open, or none with the message's key or content.
 //!
+//! Reads that a node handles at the same time are interchangeable if they got the same data, so it does not matter for
+//! which of them the node sent a message.
+//!
 //! Without a link, an explanation may list the events, but it claims no connection between them.
 
+use serde_json::Value as Json;
+
+use super::access::Access;
 use super::records::{Records, Row, to_history_time};
 use crate::edn::Value;
 use crate::history::Kind;
 use crate::trace::MessageRow;
+use crate::workload::Effect;
 
 impl Records<'_> {
     /// Returns whether `message`, which holds `value` for `key`, got that value from `request`.
@@ -39,6 +46,58 @@ impl Records<'_> {
             && self
                 .open_requests(message)
                 .all(|request| requests.contains(&request))
+    }
+
+    /// Returns whether a node based its reply to `request` on the result of `read`, which is one of `accesses`. The node
+    /// may meanwhile have handled other reads, and any requests for other keys.
+    pub fn is_read_for(&self, read: &Access, request: Row, accesses: &[Access]) -> bool {
+        if self.is_sent_for(read.request, &[request]) {
+            return true;
+        }
+        let key = self.numbers_in(&read.key).next();
+        let has_key = |row: Row| {
+            let data = Json::Object(self.table.data(&self.table.rows[row])).to_string();
+            self.numbers_in(&data).any(|number| Some(number) == key)
+        };
+        let is_harmless = |other: Row| match (has_key(request), has_key(other)) {
+            (true, false) => true,
+            (false, true) => false,
+            _ => self.only_reads(other),
+        };
+        let is_awaited = |access: &Access| {
+            self.is_open(request, access.request)
+                && Some(access.reply) < self.table.rows[request].answer
+        };
+        let is_only_result = || {
+            accesses
+                .iter()
+                .filter(|access| is_awaited(access))
+                .all(|access| access.value == read.value)
+        };
+        is_awaited(read)
+            && self
+                .open_requests(read.request)
+                .all(|other| other == request || is_harmless(other))
+            && (self.is_returned(read, request) || is_only_result())
+    }
+
+    /// Returns whether the reply to `request` has a field with the value of `access`.
+    pub fn is_returned(&self, access: &Access, request: Row) -> bool {
+        self.answer(&self.table.rows[request]).is_some_and(|reply| {
+            let fields = self.table.data(reply);
+            fields.values().any(|value| *value == access.value)
+        })
+    }
+
+    /// Returns whether a request changes no data.
+    pub fn only_reads(&self, request: Row) -> bool {
+        let request = &self.table.rows[request];
+        let effects = request
+            .operation
+            .and_then(|index| self.history.get(index))
+            .map_or_else(Vec::new, |operation| self.workload.effects(operation));
+        ["read", "poll"].contains(&self.kind(request))
+            || (!effects.is_empty() && effects.iter().all(Effect::is_read))
     }
 
     /// Returns whether a node sent `message`, which is about `key`, while `request` was its only open one with that key.

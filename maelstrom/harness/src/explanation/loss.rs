@@ -129,7 +129,11 @@ impl<'a> Loss<'a> {
 
     /// Returns the story of a service's key, if the client's write was stored there.
     fn story(&self, accesses: &'a [Access]) -> Option<Story<'a>> {
-        let read = accesses.iter().rfind(|access| self.is_during_read(access));
+        // Prefer the last read whose result the client got, because others may have served other clients.
+        let read = accesses
+            .iter()
+            .filter(|access| self.is_during_read(access))
+            .max_by_key(|access| self.records.is_returned(access, self.read.request));
         let end = read.map_or(self.read.reply, |read| read.reply);
         let writes = Vec::from_iter(
             accesses
@@ -171,7 +175,9 @@ impl<'a> Loss<'a> {
         // After an overwrite, every read lacks the value. A stale read may have served another request.
         !self.keeps(read, story.stored)
             && (story.overwrite.is_some()
-                || self.records.is_sent_for(read.request, &[self.read.request]))
+                || self
+                    .records
+                    .is_read_for(read, self.read.request, story.accesses))
     }
 
     /// Returns whether `access` is a read that the reader began and ended while it had the client's request open.

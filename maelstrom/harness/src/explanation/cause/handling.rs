@@ -183,7 +183,10 @@ fn find_forwarded_request(
                 && records.is_refused(&rows[copy]) == records.is_refused(&rows[request])
                 && repeats(table, answer, reply)
         });
-        is_relayed && (has_unique_write || records.is_copy_of(copy, request))
+        is_relayed
+            && (has_unique_write
+                || records.only_reads(request)
+                || records.is_copy_of(copy, request))
     })
 }
 

@@ -125,13 +125,12 @@ pub(super) fn stale_reads<'a>(
     operation: &Operation,
     equivalents: &[Operation],
 ) -> Vec<Story<'a>> {
-    let (Some(completion), Some(request)) = (
-        records.ok_completion(operation),
-        records.request_row(operation),
-    ) else {
+    let Some(request) = records
+        .ok_completion(operation)
+        .and_then(|completion| records.request_row(completion))
+    else {
         return Vec::new();
     };
-    let result = completion.value.to_plain_json();
     let mut requests = Vec::from_iter(
         equivalents
             .iter()
@@ -142,11 +141,17 @@ pub(super) fn stale_reads<'a>(
         // Prefer the last access that is a write or that returned the operation's result.
         let last = (0..accesses.len())
             .filter(|&index| records.is_open(request, accesses[index].request))
-            .max_by_key(|&index| !accesses[index].is_read || accesses[index].value == result)?;
+            .max_by_key(|&index| {
+                !accesses[index].is_read || records.is_returned(&accesses[index], request)
+            })?;
         let stored = accesses[..last].iter().rfind(|access| !access.is_read)?;
         let read = &accesses[last];
         let is_stale_read = read.is_read && read.value != stored.value;
-        if !is_stale_read || !records.is_sent_for(read.request, &requests) {
+        let is_linked = || {
+            records.is_sent_for(read.request, &requests)
+                || records.is_read_for(read, request, accesses)
+        };
+        if !is_stale_read || !is_linked() {
             return None;
         }
         Some(Story {

@@ -8,6 +8,7 @@
 
 mod bounded_replays;
 mod causes;
+mod concurrent_reads;
 mod experiments;
 mod handling;
 
