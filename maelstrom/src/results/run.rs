@@ -140,7 +140,7 @@ impl RunResult {
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
             aimed_crashes: count_aimed_crashes(history),
-            file_crashes: describe_file_crashes(history),
+            file_crashes: file_crashes(results, history, &warnings),
             mismatches: count_mismatches(history),
             refusals: Refusals::count(history),
             slowest_value: SlowestValue::read(&edn),
@@ -355,6 +355,22 @@ impl RunResult {
         let directory = self.directory.clone()?;
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
+    }
+}
+
+/// Returns [`RunResult::file_crashes`]. A crash after the events that explain a failure cannot have caused it, and is left out.
+fn file_crashes(results: &Results, history: &History, warnings: &[Warning]) -> Vec<String> {
+    let crashes = describe_file_crashes(history);
+    let failed_at = results
+        .diagnosis()
+        .and_then(|story| story.events.iter().map(|event| event.at).max());
+    let has_failed = || Ending::of(results, warnings).conclusion() == Conclusion::Failed;
+    match failed_at {
+        Some(failed_at) if !crashes.is_empty() && has_failed() => {
+            let earlier_entries = history.iter().take_while(|entry| entry.time <= failed_at);
+            describe_file_crashes(&History::new(earlier_entries.cloned()))
+        }
+        _ => crashes,
     }
 }
 

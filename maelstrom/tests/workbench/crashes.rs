@@ -143,6 +143,10 @@ fn each_mistake_in_a_log_is_found_and_a_correct_log_survives() {
         assert!(output.contains("NOT SOLVED"), "{mistake}: {output}");
         let names_the_change = output.contains("crashed just before it could");
         assert!(names_the_change || mistake == "cas", "{mistake}: {output}");
+        if mistake == "early-reply" {
+            // The first such crash loses a write, so the later ones are innocent.
+            assert_eq!(output.matches(" s, n0 crashed").count(), 1, "{output}");
+        }
     }
     let output = run_eddy(&dir, &format!("{search} --seeds 6 -- none"), 0);
     assert!(output.contains("crashes interrupted a node"), "{output}");

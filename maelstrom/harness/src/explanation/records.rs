@@ -21,7 +21,7 @@ use crate::net::Fate;
 use crate::service::NAMES as SERVICE_NAMES;
 use crate::trace::{EndpointRole, FaultInterval, MessageRow, MessageTable, fault_intervals, role};
 use crate::values::{ValueFields, ValueKind};
-use crate::workload::{Decoder, Effect};
+use crate::workload::{DataModel, Decoder, Effect, normalize};
 
 /// The index of a message in the message table.
 pub(super) type Row = usize;
@@ -101,11 +101,43 @@ impl<'a> Records<'a> {
             .position(|endpoint| endpoint == name)
     }
 
-    /// Finds the last kill of `node` between the times `from` and `to`.
-    pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<&FaultInterval> {
-        self.faults.iter().rfind(|fault| {
+    /// Finds the first kill of `node` between the times `from` and `to`. A later one finds its memory already erased.
+    pub fn first_kill(&self, node: &str, from: Duration, to: Duration) -> Option<&FaultInterval> {
+        self.faults.iter().find(|fault| {
             fault.name == "kill" && (from..=to).contains(&fault.from) && fault.affects(node)
         })
+    }
+
+    /// Returns whether `effect` has the key and the value of the first write of `operation`.
+    pub fn shows_write(&self, effect: &Effect<'_>, operation: &Operation) -> bool {
+        let (Some(model), Some(write)) = (
+            self.workload.data_model(),
+            self.workload.writes(operation).next(),
+        ) else {
+            return false;
+        };
+        let is_written_value = |value| *normalize(value) == *write.value;
+        effect.key == write.key && model.values_in(effect.value).iter().any(is_written_value)
+    }
+
+    /// Returns the invocations of the reads that returned `write` before the time `until`, latest first. A sum does not
+    /// show which additions it has, so a counter has none.
+    pub fn sightings(
+        &self,
+        write: &Operation,
+        until: Duration,
+    ) -> impl Iterator<Item = &'a Operation> {
+        let is_counter = self.workload.data_model() == Some(DataModel::Counter);
+        self.successes()
+            .rev()
+            .take_while(move |entry| !is_counter && entry.index > write.index)
+            .filter(move |entry| entry.time < until)
+            .filter(move |entry| {
+                self.workload
+                    .reads(entry)
+                    .any(|read| self.shows_write(&read, write))
+            })
+            .filter_map(|entry| self.history.invocation(entry))
     }
 
     /// Returns up to `FAULTS_MAX` faults that hit the nodes of some events, each given by its node

@@ -207,7 +207,7 @@ impl<'a> Story<'a> {
             self.stored.key
         );
         let [from, to] = [stored, request].map(|write| to_history_time(write.sent_us));
-        match records.last_kill(node, from, to) {
+        match records.first_kill(node, from, to) {
             Some(kill) if draft.has_room_for(1) => {
                 draft.add_fault(kill, Some(node));
                 draft

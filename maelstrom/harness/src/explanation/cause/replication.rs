@@ -146,7 +146,7 @@ pub(super) fn detect_kill<'a>(
     blame_kill_between(draft, &node, [first, second])
 }
 
-/// Blames the last kill of `node` between two operations, if there is one.
+/// Blames the first kill of `node` between two operations, apart from the kills that the effect of `first` survived.
 pub(super) fn blame_kill_between<'a>(
     draft: &Draft<'a>,
     node: &str,
@@ -155,7 +155,14 @@ pub(super) fn blame_kill_between<'a>(
     let records = draft.records;
     let mut draft = draft.clone();
     let (invocation, _) = records.invocation_and_completion(first);
-    let kill = records.last_kill(node, invocation.time, records.ok_completion(second)?.time)?;
+    let missed_at = records.ok_completion(second)?.time;
+    let executed_at = execution_on_last_node(records, first)
+        .map_or(invocation.time, |execution| execution.replied_at);
+    let held_at = records
+        .sightings(invocation, missed_at)
+        .find(|read| records.serving_node(read) == node)
+        .map_or(executed_at, |read| read.time.max(executed_at));
+    let kill = records.first_kill(node, held_at, missed_at)?;
     draft.add_fault(kill, Some(node));
     let clause = format!("{node} was killed in between");
     Some(draft.blame(Cause::Killed, clause).due_to_fault(kill))

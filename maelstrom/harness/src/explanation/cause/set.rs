@@ -170,7 +170,7 @@ impl<'a> Absence<'a, '_> {
             invocation.time > held_at
         });
         let missed_at = next_read.map_or(read_at, |next| next.read.time);
-        if let Some(kill) = records.last_kill(node, held_at, missed_at) {
+        if let Some(kill) = records.first_kill(node, held_at, missed_at) {
             draft.add_fault(kill, Some(node));
             draft.close_spans(node, kill.from);
             draft.subject.link = Some(self.link(None, kill.to..=read_at));

@@ -1,5 +1,8 @@
 //! Finds the crash that hit the nodes which had a write, and describes it.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use crate::explanation::Tone;
 use crate::explanation::attribution::{Attribution, Cause};
 use crate::explanation::draft::Draft;
@@ -8,7 +11,7 @@ use crate::history::Operation;
 use crate::nemesis::{Aim, numbers_in};
 use crate::text::list;
 use crate::trace::{FaultInterval, MessageRow};
-use crate::workload::{DataModel, Effect, normalize};
+use crate::workload::{DataModel, Effect};
 
 /// A crash of nodes that held a write which a client had seen.
 pub(super) struct Crash<'a> {
@@ -46,8 +49,12 @@ impl<'a> Aims<'a> {
             .filter_map(|(_, aim)| self.records.history.get(aim.write))
     }
 
-    /// Returns the crash that was aimed at `write`, or else the next crash of the node that got the write.
-    pub fn crash_after(&self, write: &Operation) -> Option<Crash<'a>> {
+    /// Returns the crash that most likely destroyed `write`, which a reply lacked at the time `missed_at`.
+    ///
+    /// A crash is innocent if a read returned the write after it. Of the others, the result is the crash that was aimed at
+    /// the write, or else the next crash of the node that got the write. That node may only have forwarded the write, so an
+    /// earlier crash of another holder takes precedence, unless the write may have lasted until all holders crashed.
+    pub fn crash_after(&self, write: &Operation, missed_at: Duration) -> Option<Crash<'a>> {
         let records = self.records;
         let (write, _) = records.invocation_and_completion(write);
         let aimed_crash = self.aims.iter().find(|(_, aim)| aim.write == write.index);
@@ -55,22 +62,42 @@ impl<'a> Aims<'a> {
             Some(read) => records.history.get(read)?,
             None => records.ok_completion(write)?,
         };
-        let node = records.node(write);
-        let fault = records.faults.iter().find(|fault| match aimed_crash {
-            Some((index, _)) => fault.index == *index,
-            None => {
-                fault.name == "kill" && fault.index > witness.index && fault.nodes.contains(&node)
-            }
-        })?;
         let is_traced = self.aims.iter().any(|(_, aim)| aim.is_traced);
-        let holders = self.holders(write, fault, is_traced)?;
-        Some(Crash {
-            write,
-            witness,
-            fault,
-            holders,
-            is_traced,
-        })
+        let crash = |fault| {
+            Some(Crash {
+                write,
+                witness,
+                fault,
+                holders: self.holders(write, fault, is_traced)?,
+                is_traced,
+            })
+        };
+        let last_sighting = records.sightings(write, missed_at).next();
+        let kills = records.faults.iter().filter(|fault| {
+            fault.name == "kill"
+                && fault.from <= missed_at
+                && last_sighting.is_none_or(|read| read.index < fault.index)
+        });
+        if let Some((index, _)) = aimed_crash
+            && let Some(fault) = kills.clone().find(|fault| fault.index == *index)
+        {
+            return crash(fault);
+        }
+        let kills = kills.filter(|fault| fault.index > witness.index);
+        let node = records.node(write);
+        let own_crash = crash(kills.clone().find(|fault| fault.nodes.contains(&node))?)?;
+        // No read shows when a counter lost an add.
+        if records.workload.data_model() == Some(DataModel::Counter) {
+            return Some(own_crash);
+        }
+        let earlier_crash = kills
+            .take_while(|fault| fault.index < own_crash.fault.index)
+            .filter_map(crash)
+            .filter(|earlier| earlier.victims().next().is_some())
+            .find(|earlier| {
+                !own_crash.is_fatal() || earlier.is_missed_by_survivors(records, own_crash.fault)
+            });
+        earlier_crash.or(Some(own_crash))
     }
 
     /// Returns the nodes that `write` had reached before `crash`, or `None` if it had reached a service.
@@ -135,16 +162,26 @@ impl Crash<'_> {
             .filter(|node| self.holders.contains(&node.as_str()))
     }
 
-    /// Returns whether `effect` has the written key and value.
-    pub fn is_shown_by(&self, records: &Records<'_>, effect: &Effect<'_>) -> bool {
-        let (Some(model), Some(write)) = (
-            records.workload.data_model(),
-            records.workload.writes(self.write).next(),
-        ) else {
+    /// Returns whether each holder that this crash spared answered a read without the write before the crash `next`.
+    fn is_missed_by_survivors(&self, records: &Records<'_>, next: &FaultInterval) -> bool {
+        let Some(write) = records.workload.writes(self.write).next() else {
             return false;
         };
-        let is_written_value = |value| *normalize(value) == *write.value;
-        effect.key == write.key && model.values_in(effect.value).iter().any(is_written_value)
+        // A poll may have asked for other offsets.
+        let is_miss = |read: Effect<'_>| {
+            read.key == write.key
+                && read.offset.is_none()
+                && !records.shows_write(&read, self.write)
+        };
+        let missed_on: BTreeSet<String> = records
+            .successes()
+            .filter(|entry| (self.fault.index..next.index).contains(&entry.index))
+            .filter(|entry| records.workload.reads(entry).any(is_miss))
+            .map(|entry| records.node(entry))
+            .collect();
+        self.holders
+            .iter()
+            .all(|holder| self.fault.affects(holder) || missed_on.contains(*holder))
     }
 
     /// Returns whether a read of the history returned the write after the crash.
@@ -153,7 +190,7 @@ impl Crash<'_> {
             .successes()
             .filter(|entry| entry.index > self.fault.index)
             .flat_map(|entry| records.workload.reads(entry))
-            .any(|read| self.is_shown_by(records, &read))
+            .any(|read| records.shows_write(&read, self.write))
     }
 
     /// Adds the events to `draft`, and blames the crash.

@@ -5,6 +5,8 @@
 
 mod holders;
 
+use std::time::Duration;
+
 use super::Tone;
 use super::anomaly::{Symptom, last_poll_that_missed};
 use super::attribution::Attribution;
@@ -30,7 +32,9 @@ pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Att
         Symptom::WrongSum { read } => return detect_missing_adds(draft, &aims, read),
         _ => return None,
     };
-    blame_if_before(draft, &aims.crash_after(write)?, read?)
+    let read = read?;
+    let crash = aims.crash_after(write, replied_at(records, read)?)?;
+    blame_if_before(draft, &crash, read)
 }
 
 /// Detects the crash of all holders between the request of a write and a request that missed the write.
@@ -41,18 +45,22 @@ pub(super) fn detect_between<'a>(
     let records = draft.records;
     let write = records.history.get(records.table.rows[write].operation?)?;
     let crash = Aims::of(records)?
-        .crash_after(write)
+        .crash_after(write, replied_at(records, read)?)
         .filter(Crash::is_fatal)?;
     blame_if_before(draft, &crash, read)
+}
+
+/// Returns the time at which a request was answered.
+fn replied_at(records: &Records<'_>, request: Row) -> Option<Duration> {
+    let reply = records.answer(&records.table.rows[request])?;
+    Some(to_history_time(reply.sent_us))
 }
 
 /// Blames `crash` if it came before the reply to `read`. A crash that spared a holder is blamed
 /// only if no later read returned the write.
 fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let read = &records.table.rows[read];
-    let is_before_crash = to_history_time(records.answer(read)?.sent_us) < crash.fault.from;
-    if is_before_crash {
+    if replied_at(records, read)? < crash.fault.from {
         return None;
     }
     if !crash.is_fatal() && crash.has_survived(records) {
@@ -63,7 +71,7 @@ fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Optio
     } else {
         Draft::new(records)
     };
-    draft.add_client_request(read, Tone::Wrong);
+    draft.add_client_request(&records.table.rows[read], Tone::Wrong);
     Some(crash.blame(draft))
 }
 
@@ -74,7 +82,7 @@ pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Attr
     let model = records.workload.data_model()?;
     aims.writes()
         .filter_map(|write| {
-            let crash = aims.crash_after(write)?;
+            let crash = aims.crash_after(write, Duration::MAX)?;
             let (read, claim) = request_that_missed(records, model, &crash)?;
             Some(blame_if_before(&Draft::new(records), &crash, read)?.with_claim(claim))
         })
@@ -101,7 +109,7 @@ fn request_that_missed(
             let effects = records.workload.effects(crash.witness);
             let offset = effects
                 .into_iter()
-                .find(|effect| crash.is_shown_by(records, effect))?
+                .find(|effect| records.shows_write(effect, crash.write))?
                 .offset?;
             let poll = last_poll_that_missed(records, key, offset, value)?;
             let [_, node] = records.table.ends(&records.table.rows[poll]);
@@ -126,7 +134,7 @@ fn detect_missing_adds<'a>(
     let crashes: Vec<Crash<'_>> = records
         .successes()
         .filter(|entry| records.workload.writes(entry).next().is_some())
-        .filter_map(|add| aims.crash_after(add))
+        .filter_map(|add| aims.crash_after(add, Duration::MAX))
         .filter(Crash::is_fatal)
         .collect();
     let example = crashes
@@ -157,11 +165,14 @@ pub(super) fn explain_denial<'a>(
         .history
         .get(cited_operation(std::slice::from_ref(warning))?)?;
     let key = records.workload.effects(denial).first()?.key;
+    let read = records.request_row(denial)?;
+    let denied_at = replied_at(records, read)?;
     let crash = records
         .successes()
         .filter(|entry| entry.index < denial.index)
         .filter(|entry| records.workload.writes(entry).any(|write| write.key == key))
-        .find_map(|write| aims.crash_after(write))?;
-    let attribution = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;
+        .filter_map(|write| aims.crash_after(write, denied_at))
+        .min_by_key(|crash| (crash.fault.index, !crash.is_fatal()))?;
+    let attribution = blame_if_before(&Draft::new(records), &crash, read)?;
     Some(attribution.explain(warning.kind.name(), &warning.first))
 }

@@ -9,6 +9,7 @@
 mod bounded_replays;
 mod causes;
 mod concurrent_reads;
+mod crashes;
 mod experiments;
 mod handling;
 
