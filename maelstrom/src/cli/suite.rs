@@ -40,7 +40,8 @@ Examples:
   eddy suite all --bench both -- --time-limit 10
   eddy suite --file my-suites.toml
 
-Exit codes: 0 every suite is met, 1 a suite is not met or all are skipped, 254 bad arguments, 255 a run aborted.";
+Exit codes: 0 every suite is solved, 1 a suite is not solved or missed a goal, or all are skipped,
+254 bad arguments, 255 a run aborted.";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]

@@ -5,7 +5,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `index.html` | whether the test is met, the verdict and its explanation, the metrics, the plots, and links to all other files |
+//! | `index.html` | whether the test is solved, the verdict and its explanation, the metrics, the plots, and links to all other files |
 //! | `messages.html` | the *player*, which animates every message |
 //! | `messages.svg` | the first messages, as a Lamport diagram |
 //! | `timeline.html` | the operations of each process, over time |

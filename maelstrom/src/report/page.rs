@@ -77,8 +77,8 @@ pub(super) const VALID_BUT_INCONCLUSIVE: &str = "valid, but inconclusive";
 pub(super) fn badge(outcome: &str) -> Markup {
     let class = match outcome {
         "valid" | "invalid" | "unknown" | "running" => outcome,
-        "met" => "valid",
-        "not met" | "stuck" | VALID_WITH_BUG => "invalid",
+        "solved" => "valid",
+        "not solved" | "missed goal" | "stuck" | VALID_WITH_BUG => "invalid",
         "inconclusive" | VALID_BUT_INCONCLUSIVE => "unknown",
         // The CSS class for an aborted run.
         _ => "broke-off",

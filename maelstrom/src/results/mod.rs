@@ -21,6 +21,7 @@ mod recovery;
 mod reference;
 mod refusals;
 mod run;
+mod status;
 mod suite;
 mod targets;
 mod warnings;
@@ -41,6 +42,7 @@ pub use refusals::Refusals;
 pub use run::{
     RunResult, count_mismatches, first_statement, is_fatal_to_all_runs, is_valid_in_eddy,
 };
+pub use status::SuiteStatus;
 pub use suite::{SuiteResult, low_rate};
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,

@@ -24,7 +24,9 @@ use eddy_harness::warning::WarningKind;
 
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_targets, worst_value};
-use super::{Assessment, Bench, Metric, RunResult, format_handler_problems, is_handler_problem};
+use super::{
+    Assessment, Bench, Metric, RunResult, SuiteStatus, format_handler_problems, is_handler_problem,
+};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -107,17 +109,9 @@ impl SuiteResult {
         self.assessment() == Assessment::Solved && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
-    /// Returns `met`, `NOT MET`, `inconclusive` or `skipped`.
+    /// Returns `solved`, `NOT SOLVED`, `MISSED GOAL`, `inconclusive` or `skipped`.
     pub fn outcome_label(&self) -> &'static str {
-        if self.skip_reason.is_some() {
-            "skipped"
-        } else if matches!(self.assessment(), Assessment::Inconclusive(_)) {
-            "inconclusive"
-        } else if self.is_passing() {
-            "met"
-        } else {
-            "NOT MET"
-        }
+        SuiteStatus::of(self).label()
     }
 
     /// Returns whether some runs did not finish. This happens if the user interrupts the command or the harness fails.

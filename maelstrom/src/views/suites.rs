@@ -5,8 +5,8 @@
 //! enforced, only reported, or waived. Goals are waived when the user tests a different program from the one that the
 //! goals were written for.
 //!
-//! A suite counts as *solved* if every run is correct and within the limits. A solved suite counts as *met* if its runs
-//! also reach all enforced goals.
+//! A suite counts as *solved* if every run is correct and within the limits. If it misses an enforced goal, its row
+//! says so instead.
 
 pub mod both_solutions;
 mod rows;
@@ -434,11 +434,11 @@ fn summary(results: &[SuiteResult]) -> String {
         .iter()
         .filter(|result| result.skip_reason.is_none())
         .collect();
-    let met_count = executed_suites
+    let solved_count = executed_suites
         .iter()
         .filter(|result| result.is_passing())
         .count();
-    let mut line = format!("{met_count} of {} met", executed_suites.len());
+    let mut line = format!("{solved_count} of {} solved", executed_suites.len());
     if let Some(first) = executed_suites.first()
         && executed_suites
             .iter()
@@ -484,17 +484,17 @@ mod tests {
             with_report_only_goal,
         ];
         expect![[r#"
-            suite         verdict  msgs/op               median ms  max ms              flags
-            broadcast-3d  valid    53.20 ≤ 30 ✗ (1.1 ✗)  254 ≤ 400  488 ≤ 600  NOT MET
+            suite         verdict  msgs/op               median ms  max ms                  flags
+            broadcast-3d  valid    53.20 ≤ 30 ✗ (1.1 ✗)  254 ≤ 400  488 ≤ 600  NOT SOLVED
                 msgs/op is 53.20, above our goal of 1.1
                 msgs/op is 53.20, above Fly.io's limit of 30
-            broadcast-3d  valid    1.20 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  NOT MET
+            broadcast-3d  valid    1.20 ≤ 30 (1.1 ✗)     254 ≤ 400  488 ≤ 600  MISSED GOAL
                 msgs/op is 1.20, above our goal of 1.1
-            broadcast-3d  valid    1.37 ≤ 30 (1.1)       254 ≤ 400  488 ≤ 600  met      --profile frugal
+            broadcast-3d  valid    1.37 ≤ 30 (1.1)       254 ≤ 400  488 ≤ 600  solved       --profile frugal
 
             Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
             simulation.
-            1 of 3 met in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));
+            1 of 3 solved in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));
     }
 
     #[test]
@@ -532,7 +532,7 @@ mod tests {
         skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
         assert_eq!(
             summary(&[aborted, skipped]),
-            "0 of 1 met in real time, 1 not solved, 1 skipped."
+            "0 of 1 solved in real time, 1 not solved, 1 skipped."
         );
     }
 }

@@ -66,7 +66,7 @@ fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
     assert_eq!(test["challenges"][0]["reason"], reason);
     let suite =
         "suite 1 --bin maelstrom-echo --json out.json --junit out.xml -- --seeds 2 -- noisy";
-    assert!(run_eddy(&dir, suite, 1).contains("NOT MET"));
+    assert!(run_eddy(&dir, suite, 1).contains("NOT SOLVED"));
     assert_eq!(
         parse_json(&read_file(&dir, "out.json"))[0]["reason"],
         reason

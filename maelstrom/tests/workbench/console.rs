@@ -184,7 +184,7 @@ fn custom_suite_is_checked_against_its_targets() {
     let text = suite("mine", 1e6) + &suite("mine-missed", 0.0);
     std::fs::write(eddy.path("mine.toml"), text).expect("a file is written");
     let run = eddy.run("suite --file mine.toml mine --json out.json --junit out.xml");
-    run.expect(1, &["mine ", "mine-missed", "NOT MET"]);
+    run.expect(1, &["mine ", "mine-missed", "MISSED GOAL"]);
     let rows = std::fs::read_to_string(eddy.path("out.json")).expect("JSON is written");
     let rows = parse_json(&rows);
     assert_eq!([&rows[0]["met"], &rows[1]["met"]], [true, false]);
@@ -193,7 +193,7 @@ fn custom_suite_is_checked_against_its_targets() {
     assert!(junit.contains("the maximum latency is "), "{junit}");
 
     let exact_run = eddy.run("suite --file mine.toml mine --exact");
-    exact_run.expect(0, &["1 of 1 met"]);
+    exact_run.expect(0, &["1 of 1 solved"]);
     eddy.run("suite --file mine.toml others")
         .expect(254, &["expected all, or one of mine, mine-missed"]);
     eddy.run("suite broadcast --exact")

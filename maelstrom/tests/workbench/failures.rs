@@ -72,7 +72,7 @@ fn lost_value_fits_a_small_terminal_and_is_reported_once() {
     assert_in_order(
         &page,
         &[
-            ">not met<",
+            ">not solved<",
             "n0 never got the value 0",
             "class=\"wall\"",
             ">n1<",

@@ -234,7 +234,7 @@ fn anomaly_that_maelstrom_misses_is_not_solved() {
         ("test 3b --bench maelstrom --bin ./node", 1, "NOT SOLVED"),
         ("scorecard --only 3b --bench maelstrom", 1, "not solved"),
         ("rank 3d --bench maelstrom --bin ./node", 0, "wrong"),
-        ("suite 3b --bin ./node --junit junit.xml", 1, "NOT MET"),
+        ("suite 3b --bin ./node --junit junit.xml", 1, "NOT SOLVED"),
         ("compare 3b", 0, "failed"),
         ("list", 0, "proves a bug"),
         ("analyze", 1, "INVALID"),
@@ -247,7 +247,7 @@ fn anomaly_that_maelstrom_misses_is_not_solved() {
     }
     let read = |path: &str| fs::read_to_string(dir.path(path)).unwrap();
     assert!(read("junit.xml").contains("<failure"));
-    assert!(read("store/latest/index.html").contains(">not met<"));
+    assert!(read("store/latest/index.html").contains(">not solved<"));
 }
 
 #[test]
@@ -510,13 +510,13 @@ fn report_starts_with_the_test_and_its_limits() {
         answer.split_once("</section>").unwrap().0.to_owned()
     };
     let lost_values = top_of_report("3d");
-    assert!(lost_values.contains(">not met<") && !lost_values.contains("<table"));
+    assert!(lost_values.contains(">not solved<") && !lost_values.contains("<table"));
     dir.set_results(7.25, 700);
     for (suite, parts) in [
-        ("3d", ["broadcast-3d", ">not met<", "700 ✗", "≤ 600"]),
+        ("3d", ["broadcast-3d", ">not solved<", "700 ✗", "≤ 600"]),
         (
             "3e",
-            ["broadcast-3e", ">met<", "our one-file", "our hardened"],
+            ["broadcast-3e", ">solved<", "our one-file", "our hardened"],
         ),
     ] {
         let top = top_of_report(suite);

@@ -66,10 +66,10 @@ fn suite_command_forwards_options_to_maelstrom_and_reports_the_results() {
         .lines()
         .find(|line| line.starts_with("echo "))
         .unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
-    for cell in ["valid", "0.25", "met"] {
+    for cell in ["valid", "0.25", "solved"] {
         assert!(row.contains(cell), "{cell} is missing in {row}");
     }
-    for note in ["0 of 7 ops/s", "1 of 1 met on Maelstrom"] {
+    for note in ["0 of 7 ops/s", "1 of 1 solved on Maelstrom"] {
         assert!(text.contains(note), "{note} is missing in {text}");
     }
     let received_arguments =
@@ -271,7 +271,7 @@ fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
     let (code, text) = run_eddy(dir.path(), "suite --file mine.toml --bench maelstrom");
     assert_eq!(code, Some(1), "{text}");
     assert!(
-        text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
+        text.contains("0.5, below our goal of 1") && text.contains("MISSED GOAL"),
         "{text}"
     );
     // Challenge 1 (echo) sets no limits. The goal does not apply either, because `--bin` selects the user's program

@@ -149,7 +149,7 @@ impl Row {
                 .is_none_or(|&limit| self.result.metric("msgs/op") <= limit);
         match targets(enforced) {
             text if text.is_empty() => text,
-            text if is_met => format!("passed: {text}"),
+            text if is_met => format!("solved: {text}"),
             text => format!("**missed**: {text}"),
         }
     }

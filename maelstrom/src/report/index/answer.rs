@@ -1,4 +1,4 @@
-//! Renders the top of a run's index page: which tests the run belongs to, whether they are met, and the metrics that
+//! Renders the top of a run's index page: which tests the run belongs to, whether they are solved, and the metrics that
 //! decide this.
 
 use std::collections::BTreeSet;

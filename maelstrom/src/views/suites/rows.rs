@@ -117,12 +117,12 @@ mod tests {
         assert_eq!(parts[0].lines().count(), 2);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));
         expect![[r#"
-            suite         verdict  msgs/op           median ms    max ms            flags
-            broadcast-3a  valid    0.00 (0)          –            –            met
-            broadcast-3e  valid    0.44 ≤ 20 (0.45)  755 ≤ 1000   1490 ≤ 2000  met  --profile frugal
+            suite         verdict  msgs/op           median ms    max ms               flags
+            broadcast-3a  valid    0.00 (0)          –            –            solved
+            broadcast-3e  valid    0.44 ≤ 20 (0.45)  755 ≤ 1000   1490 ≤ 2000  solved  --profile frugal
 
             suite  verdict  msgs/op  median ms  max ms
-            echo   valid    –        –          –       NOT MET
+            echo   valid    –        –          –       MISSED GOAL
                 ok-fraction is 0.5 (1 ✗)
                 the fraction of successful operations is 0.5, below our goal of 1
         "#]]

@@ -15,7 +15,7 @@ use eddy_harness::text::{counted, list};
 use eddy_harness::warning::WarningKind;
 
 use super::{featured_suite_index, run_count, traffic_command};
-use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
+use crate::results::{Bench, Metric, RunResult, SuiteResult, SuiteStatus};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
 use crate::suite::Suite;
@@ -89,43 +89,9 @@ impl<'a> Row<'a> {
     }
 }
 
-/// How a suite has ended, from best to worst.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum SuiteStatus {
-    Solved,
-    Skipped,
-    Inconclusive,
-    MissedGoal,
-    NotSolved,
-}
-
-impl SuiteStatus {
-    fn of(result: &SuiteResult) -> SuiteStatus {
-        if result.skip_reason.is_some() {
-            return SuiteStatus::Skipped;
-        }
-        match result.assessment() {
-            Assessment::NotSolved(_) => SuiteStatus::NotSolved,
-            Assessment::Inconclusive(_) => SuiteStatus::Inconclusive,
-            Assessment::Solved if result.is_passing() => SuiteStatus::Solved,
-            Assessment::Solved => SuiteStatus::MissedGoal,
-        }
-    }
-
-    fn label(self) -> &'static str {
-        match self {
-            SuiteStatus::Solved => "solved",
-            SuiteStatus::Skipped => "skipped",
-            SuiteStatus::Inconclusive => "inconclusive",
-            SuiteStatus::MissedGoal => "MISSED GOAL",
-            SuiteStatus::NotSolved => "NOT SOLVED",
-        }
-    }
-}
-
 /// Returns a line that says how a suite has ended, for a harness on which the table takes minutes.
 pub fn progress_line(result: &SuiteResult) -> String {
-    format!("{}: {}", full_name(result), SuiteStatus::of(result).label())
+    format!("{}: {}", full_name(result), result.outcome_label())
 }
 
 /// Returns a name such as `hardened broadcast-3d`.
