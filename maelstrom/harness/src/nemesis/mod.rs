@@ -25,7 +25,7 @@ use rand::RngExt;
 
 pub use adversary::Adversary;
 pub(crate) use adversary::{
-    Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request, numbers_in,
+    Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request, is_file_crash, numbers_in,
 };
 #[doc(hidden)]
 pub use adversary::{Moves, count_aimed_crashes, describe_file_crashes};

@@ -8,7 +8,7 @@ use crate::explanation::attribution::{Attribution, Cause};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
-use crate::nemesis::{Aim, numbers_in};
+use crate::nemesis::{Aim, is_file_crash, numbers_in};
 use crate::text::list;
 use crate::trace::{FaultInterval, MessageRow};
 use crate::workload::{DataModel, Effect};
@@ -193,6 +193,21 @@ impl Crash<'_> {
             .any(|read| records.shows_write(&read, self.write))
     }
 
+    /// Returns each victim's last crash before the write, if it interrupted a change to a file. A torn record can swallow
+    /// the next ones, and this crash then only reveals the damage.
+    fn earlier_file_crashes<'r>(
+        &self,
+        records: &'r Records<'_>,
+    ) -> impl Iterator<Item = &'r FaultInterval> {
+        self.victims()
+            .filter_map(|node| {
+                records.faults.iter().rfind(|fault| {
+                    fault.name == "kill" && fault.index < self.witness.index && fault.affects(node)
+                })
+            })
+            .filter(|fault| is_file_crash(records.history, fault.index))
+    }
+
     /// Adds the events to `draft`, and blames the crash.
     pub fn blame<'d>(&self, mut draft: Draft<'d>) -> Attribution<'d> {
         let records = draft.records;
@@ -209,6 +224,11 @@ impl Crash<'_> {
         draft.add_operation(self.write, Tone::Established);
         draft.add_operation(self.witness, Tone::Established);
         draft.add_fault(self.fault, None);
+        for fault in self.earlier_file_crashes(records) {
+            if draft.has_room_for(1) {
+                draft.add_fault(fault, None);
+            }
+        }
 
         let node = records.node(self.witness);
         let (invocation, _) = records.invocation_and_completion(self.witness);

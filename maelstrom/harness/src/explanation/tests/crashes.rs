@@ -71,3 +71,24 @@ fn crash_after_the_loss_is_not_blamed() {
     assert_eq!(blamed("[]"), [2]);
     assert_eq!(blamed("[7]"), [8]);
 }
+
+#[test]
+fn crash_that_may_have_torn_a_record_is_shown_before_the_one_that_revealed_it() {
+    let cited = |kind: &str| {
+        let history = [
+            &format!("nemesis info adversary :{kind}\nnemesis info adversary \"n0 crashed.\"\n"),
+            &*crash(&["n0"], "{:write 99}"),
+            "0 invoke add 7\n0 ok add 7\n",
+            &crash(&["n0"], "nil"),
+            "0 invoke read nil\n0 ok read []",
+        ];
+        let messages = r#"
+            60 c0 n0 add "element": 7
+            61 n0 c0 add_ok
+            120 c0 n0 read
+            121 n0 c0 read_ok "value": []"#;
+        cited_faults(&explain_with_messages(&GSet, &history.concat(), messages))
+    };
+    assert_eq!(cited("file-crash"), [2, 8]);
+    assert_eq!(cited("aimed-crash"), [8]);
+}

@@ -54,7 +54,7 @@ mod round;
 mod traffic;
 
 pub(crate) use attack::Attack;
-pub(crate) use crashes::{Aim, CrashAttack, numbers_in};
+pub(crate) use crashes::{Aim, CrashAttack, is_file_crash, numbers_in};
 pub use crashes::{count_aimed_crashes, describe_file_crashes};
 pub(crate) use interface::{Attacker, Delivery, Request};
 pub use moves::Moves;

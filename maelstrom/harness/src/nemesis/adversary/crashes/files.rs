@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::lineage::Reach;
 use super::plan::Trap;
 use super::{AIMING_TIMEOUT, CrashAttack, Exposure, Stage, Task};
-use crate::history::{History, Process};
+use crate::history::{History, Operation, Process};
 use crate::host::{CrashPoint, Host};
 use crate::nemesis::adversary::Move;
 use crate::nemesis::adversary::interface::description;
@@ -135,14 +135,25 @@ impl CrashAttack {
     }
 }
 
+/// Returns whether the kill that the history entry `index` requests fell just before a change to a file.
+pub(crate) fn is_file_crash(history: &History, index: usize) -> bool {
+    // The two entries of the description precede the kill.
+    index
+        .checked_sub(2)
+        .and_then(|index| history.get(index))
+        .is_some_and(begins_file_crash)
+}
+
+fn begins_file_crash(entry: &Operation) -> bool {
+    entry.process == Process::Nemesis && entry.value.as_keyword() == Some(FILE_CRASH)
+}
+
 /// Returns a sentence about each crash in a history that fell just before a change to a file.
 #[doc(hidden)]
 pub fn describe_file_crashes(history: &History) -> Vec<String> {
     history
         .iter()
-        .filter(|entry| {
-            entry.process == Process::Nemesis && entry.value.as_keyword() == Some(FILE_CRASH)
-        })
+        .filter(|entry| begins_file_crash(entry))
         .filter_map(|entry| {
             let sentence = history.get(entry.index + 1)?.value.as_str()?;
             Some(format!("At {:.3} s, {sentence}", entry.time.as_secs_f64()))

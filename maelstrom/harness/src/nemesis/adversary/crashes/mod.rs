@@ -44,6 +44,7 @@ use plan::{Plan, Trap};
 pub(crate) use aim::Aim;
 pub use aim::count_aimed_crashes;
 pub use files::describe_file_crashes;
+pub(crate) use files::is_file_crash;
 pub(crate) use lineage::numbers_in;
 
 /// How long the attack aims at a connected cluster before it gives up the round. Once the budget is spent, the writes may
