@@ -147,7 +147,7 @@ impl TuningReport<'_> {
         header.extend(
             self.suites
                 .iter()
-                .map(|suite| suite.challenge.as_deref().unwrap_or("passes").to_owned()),
+                .map(|suite| suite.challenge.as_deref().unwrap_or("solved").to_owned()),
         );
         let mut table = Table::new(header).with_numeric_columns(numeric_columns);
         for trial in &self.tuning.trials {
