@@ -24,13 +24,13 @@ fn warm_hub(now: Instant) -> Rounds {
 fn unsteady_hub_sends_unannounced_rounds_at_half_the_interval_at_first() {
     let mut rounds = Rounds::new(ms(400), Instant::now());
     let mut gaps = Vec::new();
-    for _ in 0..7 {
+    for _ in 0..8 {
         let at = rounds.due_at();
         rounds.depart(at);
         gaps.push((to_ms(rounds.due_at() - at), rounds.schedule(at).is_some()));
     }
-    assert_eq!(gaps[..5], [(200, false); 5]);
-    assert_eq!(gaps[5..], [(400, true); 2]);
+    assert_eq!(gaps[..6], [(200, false); 6]);
+    assert_eq!(gaps[6..], [(400, true); 2]);
 }
 
 #[test]
