@@ -6,6 +6,7 @@
 //! history that justifies the verdict.
 
 pub mod availability;
+mod connectivity;
 mod contradiction;
 pub mod counter;
 pub mod exceptions;
@@ -16,6 +17,8 @@ pub mod log;
 pub mod object;
 pub mod references;
 pub mod set_full;
+#[doc(hidden)]
+pub mod staleness;
 pub mod stats;
 pub mod txn;
 

@@ -22,7 +22,6 @@
 //! it runs in time linear in the number of elements plus the total length of all reads.
 
 mod connected;
-mod connectivity;
 mod elements;
 mod missing;
 mod report;
@@ -38,12 +37,16 @@ use crate::check::Contradiction;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process, quantile};
 
-use connected::{Cluster, ConnectedLatencies};
-use elements::{Element, Elements, Read, whole_millis};
+use super::connectivity::Cluster;
+use connected::ConnectedLatencies;
+use elements::{Element, Elements, Read};
 
-pub use connected::SlowestElement;
+pub(super) use elements::whole_millis;
+pub(super) use report::quantiles_to_edn;
+
 #[doc(hidden)]
-pub use connectivity::Connectivity;
+pub use super::connectivity::Connectivity;
+pub use connected::SlowestElement;
 
 /// The maximum length of `SetAnalysis::worst_stale`.
 const WORST_STALE_MAX: usize = 8;

@@ -28,7 +28,7 @@ pub use read::{read_bytes, read_edn, read_file, read_jsonl};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Process {
     /// A logical client process. As in Jepsen, a client continues under a new process ID after an operation with an
     /// unknown outcome (`info`).

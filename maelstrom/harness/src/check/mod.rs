@@ -11,6 +11,8 @@ mod nodes;
 pub mod results;
 pub mod set_full;
 pub(crate) mod silence;
+#[doc(hidden)]
+pub mod staleness;
 mod timeouts;
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use super::exchange::Exchange;
 use super::explanation::{Explanation, Subject};
 use super::guard::catch_panic;
 use super::nodes::{ClientNames, add_node_names};
+use super::staleness::{self, Staleness};
 use super::stats::{self, StatsAnalysis};
 use super::{Analysis, Breach, Contradiction, Finding, Timeouts, VALID_IN_EDDY, Verdict};
 use crate::edn::{InOrder, Value};
@@ -46,6 +47,8 @@ const NO_WRITES: &str = "the clients sent no write, so even a correct program ha
 #[non_exhaustive]
 pub struct Results {
     workload: Rc<dyn Analysis>,
+    /// How long writes stayed invisible. It does not count toward the verdict.
+    staleness: Staleness,
     stats: StatsAnalysis,
     availability: AvailabilityAnalysis,
     /// Whether the nodes answered every request, but the clients happened to send no `write`, which the workload has.
@@ -120,6 +123,7 @@ pub fn check(
     };
     let mut results = Results {
         workload: check_workload(history, workload, settings),
+        staleness: staleness::measure_on(history, workload, settings),
         stats,
         lacks_writes,
         availability,
@@ -400,6 +404,10 @@ impl Results {
         (self.workload() as &dyn Any).downcast_ref()
     }
 
+    pub(crate) fn staleness(&self) -> &Staleness {
+        &self.staleness
+    }
+
     /// Returns the operation counts by outcome.
     pub fn stats(&self) -> &StatsAnalysis {
         &self.stats
@@ -448,6 +456,12 @@ impl Results {
                 && let Value::Map(entries) = &mut results
             {
                 entries.insert(Value::keyword("valid?"), Verdict::Unknown.to_edn());
+            }
+            if key == "workload"
+                && let Some((name, value)) = self.staleness.entry()
+                && let Value::Map(entries) = &mut results
+            {
+                entries.insert(Value::keyword(name), value);
             }
             (key, results)
         });

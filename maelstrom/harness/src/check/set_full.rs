@@ -6,8 +6,8 @@ mod tests;
 
 pub use eddy_checkers::check::set_full::*;
 
-use crate::history::{History, Process};
-use crate::trace::connectivity;
+use crate::history::History;
+use crate::trace::{Route, connectivity};
 use crate::workload::Settings;
 
 /// Checks that every added element appears in later reads.
@@ -16,10 +16,7 @@ use crate::workload::Settings;
 /// which node each client uses, so that the explanation of a failure can name the nodes, and so that the
 /// [connected latency](SetAnalysis::connected_latency) can be measured.
 pub fn check_on(history: &History, add_op_name: &str, settings: &Settings) -> SetAnalysis {
-    let node_of = |process| match process {
-        Process::Client(process) => settings.node_of(process).map(str::to_owned),
-        Process::Nemesis => None,
-    };
-    let connectivity = connectivity(history, &settings.nodes);
+    let node_of = |process| settings.node_name_of(process);
+    let connectivity = connectivity(history, &settings.nodes, Route::Links);
     check_with_connectivity(history, add_op_name, &node_of, connectivity.as_ref())
 }

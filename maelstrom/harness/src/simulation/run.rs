@@ -612,21 +612,20 @@ impl Run {
             .expect("some value became stable")
     }
 
-    /// Returns a quantile of the connected latencies. That is the [stable latency](Run::stable_latency), with the clock
-    /// stopped while a partition, a pause or a kill separates a reader from the node that received the value.
+    /// Returns a quantile of the connected latencies: the time from a write's acknowledgement until the last read that
+    /// provably misses it. The clock stops while a fault separates the reader from the node that received the write.
+    /// Sets, g-counter, kafka and txn-rw-register have this latency.
     ///
     /// # Panics
     ///
-    /// Panics if the workload is not a set workload, if no value ever became stable, or if a custom partition does not
-    /// record which links it cuts.
+    /// Panics for any other workload, if no value of a set ever became stable, if another write was never seen or no
+    /// read could have missed one, or if a custom partition does not record which links it cuts.
     pub fn connected_latency(&self, quantile: f64) -> Duration {
-        let set_analysis = self
-            .results
-            .workload_as::<SetAnalysis>()
-            .expect("the workload is a set");
-        set_analysis
-            .connected_latency(quantile)
-            .expect("some value became stable, and the history says which links were cut")
+        let latency = match self.results.workload_as::<SetAnalysis>() {
+            Some(set_analysis) => set_analysis.connected_latency(quantile),
+            None => self.results.staleness().latency(quantile),
+        };
+        latency.expect("the writes became visible, and the history says which links were cut")
     }
 
     /// Returns the fraction of operations that succeeded.

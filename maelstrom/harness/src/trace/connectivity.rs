@@ -12,8 +12,21 @@ use foldhash::HashMap;
 use crate::edn::Value;
 use crate::history::{History, Operation, Process};
 
+/// The way in which a write can travel from one node to another.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// Over the links between the nodes.
+    Links,
+    /// Through a key-value store, from which no partition cuts a node off.
+    Store,
+}
+
 /// Returns which of `nodes` were connected at each time, or `None` if the history does not say.
-pub(crate) fn connectivity(history: &History, nodes: &[String]) -> Option<Connectivity> {
+pub(crate) fn connectivity(
+    history: &History,
+    nodes: &[String],
+    route: Route,
+) -> Option<Connectivity> {
     let mut cluster = Cluster {
         positions: nodes.iter().map(String::as_str).zip(0..).collect(),
         states: vec![State::Running; nodes.len()],
@@ -28,7 +41,9 @@ pub(crate) fn connectivity(history: &History, nodes: &[String]) -> Option<Connec
             if cluster.has_unidentified_stop {
                 return None;
             }
-        } else if let Some(action) = Action::of(entry) {
+        } else if let Some(action) = Action::of(entry)
+            && action.affects(route)
+        {
             let is_result = cluster.apply(action, entry).is_some();
             match request.take() {
                 // The earlier entry has no result that says what happened.
@@ -70,6 +85,10 @@ impl Action {
             "resume" => Action::Resume,
             _ => return None,
         })
+    }
+
+    fn affects(self, route: Route) -> bool {
+        route == Route::Links || !matches!(self, Action::StartPartition | Action::StopPartition)
     }
 }
 

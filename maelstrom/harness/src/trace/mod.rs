@@ -14,7 +14,7 @@ mod state_differences;
 mod states;
 mod versioned;
 
-pub(crate) use connectivity::connectivity;
+pub(crate) use connectivity::{Route, connectivity};
 pub use events::MessageEvent;
 pub use faults::{COLORS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, timings};

@@ -70,7 +70,7 @@ pub use settings::{OptionSpec, Options, Settings};
 pub use txn::{TxnListAppend, TxnRwRegister};
 pub use unique_ids::{UniqueIds, UniqueIdsAnalysis};
 
-use crate::check::Analysis;
+use crate::check::{Analysis, staleness};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, OncePerThread};
 use crate::history::{History, Operation};
@@ -311,6 +311,13 @@ pub trait Workload: Send + Sync {
     #[doc(hidden)]
     fn lacks_result(&self, _completion: &Operation) -> bool {
         false
+    }
+
+    /// Returns the data whose connected latency is measured beside the [check](Workload::check). A set needs none,
+    /// because its checker measures that latency.
+    #[doc(hidden)]
+    fn stale_data(&self) -> Option<staleness::Data> {
+        None
     }
 
     /// Checks a finished history.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::Workload;
 use crate::check::Availability;
+use crate::history::Process;
 use crate::limits::Limit;
 
 /// The settings of a run, as seen by a workload's generators, clients and checker.
@@ -76,6 +77,14 @@ impl Settings {
         let thread = process.checked_rem(self.concurrency as u64)? as usize;
         let node = thread.checked_rem(self.nodes.len())?;
         Some(&self.nodes[node])
+    }
+
+    /// Like [`node_of`](Settings::node_of), in the form that the checkers take.
+    pub(crate) fn node_name_of(&self, process: Process) -> Option<String> {
+        match process {
+            Process::Client(process) => self.node_of(process).map(str::to_owned),
+            Process::Nemesis => None,
+        }
     }
 }
 

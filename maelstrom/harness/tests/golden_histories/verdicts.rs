@@ -85,7 +85,7 @@ fn assert_matches_maelstrom(workload: &str) {
 }
 
 /// The metrics that Eddy adds to the results of a set.
-const EDDY_ONLY_KEYS: [&str; 2] = ["connected-latencies", "slowest-value"];
+const EDDY_ONLY_KEYS: [&str; 3] = ["connected-latencies", "never-seen-count", "slowest-value"];
 
 fn record_difference<T: std::fmt::Debug>(
     path: &str,

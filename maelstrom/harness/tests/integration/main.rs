@@ -18,6 +18,7 @@ mod sentences;
 mod side_channels;
 mod simulation;
 mod small_values;
+mod staleness;
 mod stalls;
 mod starts;
 mod steering;

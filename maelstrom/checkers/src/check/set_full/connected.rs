@@ -16,11 +16,11 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 
-use super::connectivity::{Clock, Connectivity};
 use super::elements::{Element, whole_millis};
 use super::report::{millis, quantiles_to_edn};
+use crate::check::connectivity::{Clock, Cluster};
 use crate::edn::Value;
-use crate::history::{History, Operation, Process};
+use crate::history::{History, Operation};
 
 /// The element with the highest connected latency.
 #[derive(Clone, Debug)]
@@ -48,12 +48,6 @@ pub(super) struct ConnectedLatencies {
     pub slowest: Option<SlowestElement>,
 }
 
-/// The nodes of a run: which of them each client uses, and which were connected.
-pub(super) struct Cluster<'a> {
-    connectivity: &'a Connectivity,
-    nodes_by_process: HashMap<u64, usize>,
-}
-
 /// A reader's last miss of an element.
 struct Miss<'h> {
     reader: usize,
@@ -64,52 +58,8 @@ struct Miss<'h> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Returns `None` if the run has faults, and the node of a client is unknown.
-    pub fn new(
-        history: &History,
-        connectivity: &'a Connectivity,
-        node_of: &super::NodeOf<'_>,
-    ) -> Option<Cluster<'a>> {
-        let names = connectivity.nodes().iter().map(String::as_str);
-        let positions: HashMap<&str, usize> = names.zip(0..).collect();
-        let mut nodes_by_process = HashMap::default();
-        for entry in history.iter() {
-            if let Process::Client(process) = entry.process
-                && !nodes_by_process.contains_key(&process)
-            {
-                match node_of(entry.process).and_then(|name| positions.get(&*name)) {
-                    Some(&node) => {
-                        nodes_by_process.insert(process, node);
-                    }
-                    None if connectivity.has_faults() => return None,
-                    None => {}
-                }
-            }
-        }
-        Some(Cluster {
-            connectivity,
-            nodes_by_process,
-        })
-    }
-
-    /// Returns the node that performs a read, if its misses must be tracked separately. Without
-    /// faults all clocks agree, so only the last miss of any reader matters.
-    pub fn separate_reader(&self, read: &Operation) -> Option<usize> {
-        if !self.connectivity.has_faults() {
-            return None;
-        }
-        self.node_of(read)
-    }
-
-    fn node_of(&self, entry: &Operation) -> Option<usize> {
-        match entry.process {
-            Process::Client(process) => self.nodes_by_process.get(&process).copied(),
-            Process::Nemesis => None,
-        }
-    }
-
     /// Measures the elements in `stable`, each of which comes with its stable latency.
-    pub fn measure(
+    pub(super) fn measure(
         &self,
         history: &History,
         stable: &[(Duration, &Element)],
@@ -140,7 +90,7 @@ impl<'a> Cluster<'a> {
                 if let Some(miss) = miss
                     && latency > highest.unwrap_or_default()
                 {
-                    let names = self.connectivity.nodes();
+                    let names = self.connectivity().nodes();
                     result.slowest = Some(SlowestElement {
                         element: element.value.clone(),
                         latency,
@@ -174,14 +124,10 @@ impl<'a> Cluster<'a> {
                 continue;
             }
             let reader = self.node_of(read)?;
-            // A read that began before a restart may have been answered after it.
-            let completion = history.completion(read)?;
-            let restart = self.connectivity.last_restart(reader, completion.index);
-            let start = known_at.max(restart.unwrap_or_default());
             let latency = clocks
                 .entry(reader)
-                .or_insert_with(|| self.connectivity.clock(origin, reader))
-                .elapsed(start, read.time);
+                .or_insert_with(|| self.connectivity().clock(vec![origin, reader]))
+                .until_miss(known_at, reader, read, history.completion(read)?);
             if latency > so_far {
                 longest = Some(Miss {
                     reader,

@@ -39,7 +39,7 @@ pub(super) struct Element<'h> {
 }
 
 /// Rounds a latency as Jepsen does, which adds 1 ns and then rounds down to whole milliseconds.
-pub(super) fn whole_millis(latency: Duration) -> Duration {
+pub(in crate::check) fn whole_millis(latency: Duration) -> Duration {
     Duration::from_millis((latency + Duration::from_nanos(1)).as_millis() as u64)
 }
 

@@ -11,10 +11,10 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use super::connected::Cluster;
 use super::elements::Element;
 use super::{LostElement, NodeOf, Outcome, SetAnalysis, StaleElement, WORST_STALE_MAX, missing};
 use crate::chart::{Chart, Group};
+use crate::check::connectivity::Cluster;
 use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Figure, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
@@ -361,7 +361,7 @@ impl Analysis for SetAnalysis {
     }
 }
 
-pub(super) fn quantiles_to_edn(latencies: &[Duration]) -> Value {
+pub(in crate::check) fn quantiles_to_edn(latencies: &[Duration]) -> Value {
     // The keys are the quantiles. Maelstrom prints the quantiles 0 and 1 as integers.
     let keys = [0.into(), 0.5.into(), 0.95.into(), 0.99.into(), 1.into()];
     let entries = keys.into_iter().filter_map(|key: Value| {

@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable, phases_with_final_reads};
 use super::{Client, DataModel, Effect, Phases, RequestSpec, Rules, Settings, Workload};
-use crate::check::{Analysis, counter};
+use crate::check::{Analysis, counter, staleness};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation};
 use crate::history::{History, Operation};
@@ -72,6 +72,10 @@ impl Workload for GCounter {
             handles_errors: false,
             ..Rules::default()
         }
+    }
+
+    fn stale_data(&self) -> Option<staleness::Data> {
+        Some(staleness::Data::Counter)
     }
 
     fn check(&self, history: &History, _: &Settings) -> Box<dyn Analysis> {

@@ -30,7 +30,7 @@ use super::{
     Audit, Client, DataModel, Effect, EffectKind, FinalPhase, Malformed, OptionSpec, Phases,
     RequestSpec, Rules, Scale, Settings, Workload,
 };
-use crate::check::{Analysis, log};
+use crate::check::{Analysis, log, staleness};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
 use crate::history::{History, Operation};
@@ -198,6 +198,10 @@ impl Workload for Kafka {
     /// The `history.edn` of Maelstrom 0.2.3 has the final polls without their messages.
     fn lacks_result(&self, completion: &Operation) -> bool {
         completion.f == "poll" && completion.value == poll().value
+    }
+
+    fn stale_data(&self) -> Option<staleness::Data> {
+        Some(staleness::Data::Logs)
     }
 
     fn check(&self, history: &History, _: &Settings) -> Box<dyn Analysis> {

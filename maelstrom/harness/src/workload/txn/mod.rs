@@ -19,7 +19,7 @@ use super::{
     Audit, Client, DataModel, Effect, EffectKind, Fields, Malformed, OptionSpec, Phases,
     RequestSpec, Rules, Scale, Settings, Step, Workload,
 };
-use crate::check::{Analysis, txn};
+use crate::check::{Analysis, staleness, txn};
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, KeyPool, Stagger};
 use crate::history::{History, Operation};
@@ -205,6 +205,10 @@ impl Workload for TxnRwRegister {
 
     fn rules(&self, settings: &Settings) -> Rules {
         TxnListAppend.rules(settings)
+    }
+
+    fn stale_data(&self) -> Option<staleness::Data> {
+        Some(staleness::Data::Registers)
     }
 
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
