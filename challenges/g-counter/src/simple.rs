@@ -17,7 +17,7 @@
 //! - If the network duplicates a compare-and-set, the second copy fails. If its error arrives
 //!   before the success reply, the node retries and the add counts twice.
 //! - A refresh reads the keys one by one, so the final reads of N nodes can be stale if a message
-//!   takes longer than 1.5 s / (N + 1), or longer than 400 ms.
+//!   takes longer than 2 s / (N + 1), or longer than 400 ms.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ use glomers::prelude::*;
 
 /// How often the cache is refreshed, and so how stale a read normally gets. Shorter intervals cost
 /// more messages. Much longer ones would make the final reads (10 s after the last add) stale.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(4);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(1500);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]

@@ -7,10 +7,11 @@ use glomers::{AnyNode, Context};
 
 use crate::programs::{
     step1_one_key, step2_compare_and_set, step3_change_first, step4_own_key, step5_memory,
+    variant_push,
 };
 use crate::{Ack, GCounter, simple};
 
-/// A value of `--strategy`. It selects one of the lesson's intermediate steps, or one of the two complete solutions.
+/// A value of `--strategy`. It selects a step of the lesson, a variant, or one of the two complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
@@ -25,6 +26,8 @@ pub enum Strategy {
     Memory,
     /// The one-file solution: cache every node's total, and update this node's total with compare-and-set.
     Simple,
+    /// Push each new total to the peers, and ask seq-kv only about a silent peer. Reads are fresh.
+    Push,
     /// The hardened solution: versioned keys, group commit, and a cache that is refreshed on demand.
     #[value(alias = "versions")]
     Hardened,
@@ -45,6 +48,7 @@ impl Strategy {
             Self::OwnKey => AnyNode::new(step4_own_key::MyNode::new(cx)),
             Self::Memory => AnyNode::new(step5_memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
+            Self::Push => AnyNode::new(variant_push::MyNode::new(cx)),
             Self::Hardened => AnyNode::new(GCounter::new(ack, period)),
         }
     }

@@ -2,6 +2,7 @@
 //! *strategy* is one implementation of the counter, and the enum `Strategy` lists the strategies.
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_harness::workload;
 use g_counter::strategy::Strategy;
 use glomers::Context;
 
@@ -39,6 +40,16 @@ fn versions_strategy_survives_adversary() {
 #[ignore = "a long search"]
 fn simple_strategy_survives_adversary() {
     assert_strategy_survives(Strategy::Simple);
+}
+
+/// Only the `push` strategy has traffic between nodes, so only its swarm includes faults of their links.
+#[test]
+#[ignore = "a long search"]
+fn push_strategy_survives_adversary() {
+    let swarm = Swarm::of(workload::GCounter).time_limit(secs(6), secs(1));
+    assert_survives(swarm, Traffic::BetweenNodes, |config| {
+        run_strategy(config, Strategy::Push)
+    });
 }
 
 /// The `change-first` strategy writes to the store before each read, so that the read is not stale.

@@ -4,16 +4,16 @@ use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use g_counter::strategy::Strategy;
 use serde_json::json;
-use test_support::claims::{Challenge, Limits, Step, WriteAndRead, large_clusters};
+use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
     let steps = Step::all(Strategy::node);
     Challenge {
-        // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 4 s must fit into the 10 s
+        // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 1.5 s must fit into the 10 s
         // before the final reads. A round trip must also stay below the call timeout of 1 s.
         simple_limits: Some(|nodes| Limits {
-            max_latency: ms(1500 / (nodes as u64 + 1)).min(ms(400)),
+            max_latency: ms(2000 / (nodes as u64 + 1)).min(ms(400)),
             anomaly_if_slow: Some("wrong-sum"),
             max_cut_off: nodes,
         }),
@@ -36,6 +36,12 @@ test_support::claim_tests!(
         SurvivesCrashes
     ]
 );
+
+#[test]
+#[ignore = "slow"]
+fn push_strategy_survives_the_crash_of_all_five_nodes() {
+    crashes::assert_survives(&challenge().solution("push"), 5, 5);
+}
 
 #[test]
 #[ignore = "simulates large clusters"]

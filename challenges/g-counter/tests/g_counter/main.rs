@@ -9,6 +9,7 @@ mod claims;
 mod compat;
 mod every_order;
 mod foreign_value;
+mod push;
 mod reads;
 mod recovery;
 mod simple;
@@ -26,7 +27,7 @@ use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, 
 use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
-use reads::{assert_reads_are_fresh, assert_reads_are_monotonic};
+use reads::{assert_reads_are_fresh, backward_read_fraction};
 use test_support::search::{Bound, search};
 use test_support::seeds::has_default_seeds;
 
@@ -198,7 +199,7 @@ fn reads_with_zero_period_are_up_to_date() {
         run.assert_valid();
         assert!(run.kills() > 0);
         assert_reads_are_fresh(&run, Duration::ZERO);
-        assert_reads_are_monotonic(&run);
+        assert_eq!(backward_read_fraction(&run), 0.0);
     });
 }
 

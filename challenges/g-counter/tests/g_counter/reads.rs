@@ -65,18 +65,13 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     }
 }
 
-/// Asserts that reads are monotonic: if one read completes before another begins, the later read returns at least as
-/// large a value.
-pub fn assert_reads_are_monotonic(run: &Run) {
+/// Returns the fraction of reads that return less than a read which completed before they began.
+pub fn backward_read_fraction(run: &Run) -> f64 {
     let reads: Vec<_> = successful_ops(run, "read").collect();
-    for (read, completion) in &reads {
-        let earlier_reads = reads
-            .iter()
-            .filter(|(_, earlier)| earlier.index < read.index);
-        let earlier_max = earlier_reads.map(|(_, earlier)| int_value(earlier)).max();
-        assert!(
-            Some(int_value(completion)) >= earlier_max,
-            "{earlier_max:?} was seen before {completion:?}"
-        );
-    }
+    let backward_reads = reads.iter().filter(|(read, completion)| {
+        reads.iter().any(|(_, earlier)| {
+            earlier.index < read.index && int_value(earlier) > int_value(completion)
+        })
+    });
+    backward_reads.count() as f64 / reads.len() as f64
 }

@@ -26,9 +26,10 @@ fn solution_passes_challenge_4_with_few_messages() {
             .run(load());
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
-        assert!(run.messages_per_op() <= 0.72, "{}", run.messages_per_op());
-        // Each node serves reads from a cache that it refreshes every 4 s, so a read may be about 4 s out of date.
-        assert_reads_are_fresh(&run, ms(4100));
+        // Adds cost 0.53 ± 0.02 msgs/op, and the 20 refreshes of each node 0.24.
+        assert!(run.messages_per_op() <= 0.90, "{}", run.messages_per_op());
+        // Each node serves reads from a cache that it refreshes every 1.5 s.
+        assert_reads_are_fresh(&run, ms(1600));
     });
 }
 

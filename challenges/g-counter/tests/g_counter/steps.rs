@@ -12,6 +12,7 @@ use g_counter::strategy::Strategy;
 use glomers::Context;
 
 use crate::load;
+use crate::reads::backward_read_fraction;
 
 fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
@@ -19,7 +20,7 @@ fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
         .latency(Latency::constant(ms(10)))
 }
 
-fn schedule(commands: &str) -> Schedule {
+pub fn schedule(commands: &str) -> Schedule {
     let node_names = ["n0", "n1", "n2"].map(str::to_owned);
     Schedule::parse(commands, &node_names).expect("the schedule is valid")
 }
@@ -122,6 +123,30 @@ fn message_cost_of_each_step_is_in_expected_range() {
             "{step:?}: {messages_per_op}"
         );
     }
+}
+
+#[test]
+fn reads_are_fresh_until_a_step_caches_them() {
+    for_seeds(2, |seed| {
+        let run = |strategy: Strategy| {
+            Simulation::new(seed)
+                .nodes(3, move |cx: &Context| strategy.node(cx))
+                .run(load())
+        };
+        for step in [Strategy::ChangeFirst, Strategy::OwnKey] {
+            assert_eq!(run(step).connected_latency(1.0), ms(0), "{step:?}");
+        }
+        for step in [Strategy::Memory, Strategy::Simple] {
+            let run = run(step);
+            let latency = run.connected_latency(1.0);
+            assert!(
+                latency > secs(1) && latency <= ms(1500),
+                "{step:?}: {latency:?}"
+            );
+            let fraction = backward_read_fraction(&run);
+            assert!((0.35..0.65).contains(&fraction), "{step:?}: {fraction}");
+        }
+    });
 }
 
 #[test]
