@@ -17,7 +17,7 @@ use kafka::strategy::Strategy;
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
-use super::{analysis, load, requests};
+use super::{Outcomes, analysis, load, requests};
 
 /// Creates a cluster with 1 ms of latency. With zero latency, a reply would follow its request immediately, and no
 /// other event could occur in between.
@@ -211,6 +211,47 @@ fn leader_strategy_loses_logs_when_a_node_is_killed() {
             loss_errors.iter().any(|error| errors.contains(error)),
             "{errors:?}"
         );
+    });
+}
+
+#[test]
+fn compare_and_set_strategy_loses_nothing_when_a_node_is_killed() {
+    for_seeds(1, |seed| {
+        run_with_kill(seed, Strategy::CompareAndSet, ms(100)).assert_valid();
+    });
+}
+
+/// There are enough clients to keep up the rate while some of them wait for a timeout.
+#[test]
+fn partition_fails_half_of_the_sends_to_leaders_but_none_to_lin_kv() {
+    let cut = r#"{"at": 0, "do": "cut", "groups": [["n0"], ["n1"]]}"#;
+    let nodes = ["n0", "n1"].map(str::to_owned);
+    for_seeds(2, |seed| {
+        let failed_fraction = |strategy| {
+            let run = cluster(seed, 2, strategy)
+                .commands(Schedule::parse(cut, &nodes).unwrap())
+                .run(load(2, 100.0).concurrency(100).time_limit(secs(5)));
+            run.assert_valid();
+            let sends = Outcomes::of("send", &run);
+            sends.unknown as f64 / (sends.ok + sends.unknown) as f64
+        };
+        assert_eq!(failed_fraction(Strategy::CompareAndSet), 0.0);
+        for strategy in [Strategy::Leader, Strategy::Simple] {
+            let fraction = failed_fraction(strategy);
+            assert!((0.35..0.65).contains(&fraction), "{strategy:?}: {fraction}");
+        }
+    });
+}
+
+#[test]
+fn polls_are_fresh_until_replicas_serve_them() {
+    for_seeds(2, |seed| {
+        let max_latency = |strategy| run_without_faults(seed, 2, strategy).connected_latency(1.0);
+        assert_eq!(max_latency(Strategy::CompareAndSet), ms(0));
+        assert_eq!(max_latency(Strategy::Leader), ms(0));
+        // A replica lags by at most one round and three network delays.
+        let lag = max_latency(Strategy::Simple);
+        assert!(lag > ms(25) && lag <= ms(55), "{lag:?}");
     });
 }
 
