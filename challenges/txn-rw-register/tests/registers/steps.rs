@@ -2,7 +2,8 @@
 
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::Variant;
 
@@ -88,4 +89,21 @@ fn batching_cuts_message_count_by_two_thirds() {
         batched_msgs_per_op < unbatched_msgs_per_op / 3.0,
         "{batched_msgs_per_op} and {unbatched_msgs_per_op}"
     );
+}
+
+#[test]
+fn batching_makes_reads_stale_for_up_to_a_round() {
+    for_seeds(2, |seed| {
+        let run = |step: Variant| {
+            let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
+            Simulation::new(seed)
+                .nodes(2, move |cx: &Context| step.node(cx))
+                .run(load.rate(1000.0).concurrency(4).time_limit(secs(2)))
+        };
+        assert_eq!(run(Variant::Clocks).connected_latency(1.0), ms(0));
+        // The maximum has no bound. A write can lose to an earlier one within the same tick of the wall clock, and
+        // reads then miss it for good.
+        let lag = run(Variant::Simple).connected_latency(0.99);
+        assert!(lag > ms(10) && lag <= ms(100), "{lag:?}");
+    });
 }
