@@ -68,6 +68,8 @@ help:
 	@$(DESCRIBE) $(MAKEFILE_LIST)
 
 TESTS := $(CARGO) test --locked --workspace --test
+# With --test, the programs get the features of the test build, and share its libraries.
+BUILD_TESTED_PROGRAMS := $(CARGO) build --locked --workspace --bins --test workbench
 RUN_TESTS = $(strip $(SEED_SETTINGS) scripts/run-tests $(CARGO) test --locked --no-fail-fast $(FILTER))
 
 test check-core: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
@@ -157,6 +159,7 @@ compare-%: ## Ranks a lesson's steps by their messages and latency; BIN=./mine a
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
 .PHONY: reference
 reference: ## Regenerates the results of our steps that ship with eddy, and docs/broadcast.svg
+	$(BUILD_TESTED_PROGRAMS)
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::all_seeds
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --include-ignored reference::chart
 
@@ -204,6 +207,7 @@ manual: ## Regenerates the tables of commands, faults, limits and warnings in ma
 
 .PHONY: frontier
 frontier: ## Measures the variants of broadcast and regenerates their curves
+	$(BUILD_TESTED_PROGRAMS)
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::all_factors
 	$(CARGO) run --release --locked -p glomers-book --example frontier
 

@@ -51,7 +51,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - name: Every seed of every step gives its shipped reference result
         run: |
-          cargo test --locked --workspace --test workbench -- --ignored reference::all_seeds
+          cargo test --locked --workspace -- --ignored reference::all_seeds
       - name: The swarm finds each flaw of the extended Raft at the seed that `make ci` replays
         if: ${{ !cancelled() }}
         run: |

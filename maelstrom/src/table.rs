@@ -10,6 +10,8 @@ use maud::{Markup, Render, html};
 
 const NOTE_INDENT: &str = "    ";
 
+const GAP: usize = 2;
+
 /// A table with a header row. The text in a cell may have several lines.
 pub struct Table<Cell = String> {
     header: Vec<String>,
@@ -18,6 +20,10 @@ pub struct Table<Cell = String> {
     numeric_columns: Range<usize>,
     /// The minimum width of each column in plain-text output. Columns beyond the end of this list have no minimum.
     min_widths: Vec<usize>,
+    /// The title above each column in plain-text output.
+    titles: Vec<String>,
+    /// The number of spaces between two columns in plain-text output.
+    gap: usize,
 }
 
 impl<Cell> Table<Cell> {
@@ -28,6 +34,8 @@ impl<Cell> Table<Cell> {
             rows: Vec::new(),
             numeric_columns: 0..0,
             min_widths: Vec::new(),
+            titles: Vec::new(),
+            gap: GAP,
         }
     }
 
@@ -69,6 +77,19 @@ impl Table {
         Table { min_widths, ..self }
     }
 
+    /// Sets a title above each column of the text. Adjacent columns with the same title share it.
+    pub fn with_titles(self, titles: impl IntoIterator<Item = String>) -> Table {
+        Table {
+            titles: titles.into_iter().collect(),
+            ..self
+        }
+    }
+
+    /// Separates the columns of the text by only one space.
+    pub fn tight(self) -> Table {
+        Table { gap: 1, ..self }
+    }
+
     /// Adds an indented, word-wrapped note below the last row. Notes are meant for plain-text output.
     pub fn push_note(&mut self, text: &str) {
         self.push([wrap_text(text, NOTE_INDENT)]);
@@ -82,7 +103,7 @@ impl Table {
     /// Returns the width of the plain-text output in characters, ignoring notes.
     pub fn width(&self) -> usize {
         let rows = self.header_and_rows().filter(|row| row.len() > 1);
-        align_columns(&split_lines(rows))
+        self.align(&split_lines(rows))
             .lines()
             .map(|line| line.chars().count())
             .max()
@@ -106,7 +127,45 @@ impl Table {
             }
         }
         let lines = split_lines([&header].into_iter().chain(&self.rows));
-        align_with_options(&lines, &self.numeric_columns, &self.min_widths)
+        self.align(&lines)
+    }
+
+    /// Formats the titles and `lines` with aligned columns.
+    fn align(&self, lines: &[Vec<String>]) -> String {
+        let mut widths = column_widths(lines, &self.min_widths);
+        let mut titles = Vec::new();
+        let mut column = 0;
+        for span in self.titles.chunk_by(|a, b| a == b) {
+            let columns = column..column + span.len();
+            let width = widths[columns.clone()].iter().sum::<usize>() + self.gap * (span.len() - 1);
+            let title_width = span[0].chars().count();
+            widths[column] += title_width.saturating_sub(width);
+            titles.push(self.pad(&span[0], column, width));
+            column = columns.end;
+        }
+        let join =
+            |cells: Vec<String>| cells.join(&" ".repeat(self.gap)).trim_end().to_owned() + "\n";
+        let has_titles = self.titles.iter().any(|title| !title.is_empty());
+        let rows = lines.iter().map(|line| {
+            let cells = line.iter().zip(&widths).enumerate();
+            cells
+                .map(|(column, (cell, &width))| self.pad(cell, column, width))
+                .collect()
+        });
+        has_titles
+            .then_some(titles)
+            .into_iter()
+            .chain(rows)
+            .map(join)
+            .collect()
+    }
+
+    fn pad(&self, text: &str, column: usize, width: usize) -> String {
+        if self.numeric_columns.contains(&column) {
+            format!("{text:>width$}")
+        } else {
+            format!("{text:<width$}")
+        }
     }
 
     /// Returns the table as Markdown.
@@ -154,14 +213,10 @@ fn split_lines<'a>(rows: impl Iterator<Item = &'a Vec<String>>) -> Vec<Vec<Strin
 
 /// Formats `lines` as text with aligned columns. Each line is a list of cells, and the lists may differ in length.
 pub fn align_columns(lines: &[Vec<String>]) -> String {
-    align_with_options(lines, &(0..0), &[])
+    Table::new([""; 0]).align(lines)
 }
 
-fn align_with_options(
-    lines: &[Vec<String>],
-    numeric_columns: &Range<usize>,
-    min_widths: &[usize],
-) -> String {
+fn column_widths(lines: &[Vec<String>], min_widths: &[usize]) -> Vec<usize> {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         lines
@@ -174,24 +229,7 @@ fn align_with_options(
             .max()
             .unwrap_or(0)
     };
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for line in lines {
-        let cells = line
-            .iter()
-            .zip(&widths)
-            .enumerate()
-            .map(|(column, (cell, &width))| {
-                if numeric_columns.contains(&column) {
-                    format!("{cell:>width$}")
-                } else {
-                    format!("{cell:<width$}")
-                }
-            });
-        text += cells.collect::<Vec<_>>().join("  ").trim_end();
-        text.push('\n');
-    }
-    text
+    (0..columns).map(width).collect()
 }
 
 /// Wraps text at [`line_width`] and prefixes each line with `indent`. Commands and paths are not split.
@@ -228,6 +266,19 @@ fn escape_csv(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn equal_titles_span_their_columns_and_widen_them() {
+        let mut table = Table::new(["who", "min", "max", "max"])
+            .with_numeric_columns(1..4)
+            .with_titles(["", "reply", "reply", "connected"].map(str::to_owned));
+        table.push(["me", "1", "2", "3"].map(str::to_owned));
+        assert_eq!(
+            table.to_text(),
+            "        reply  connected\nwho  min  max        max\nme     1    2          3\n"
+        );
+        assert_eq!((table.width(), table.tight().width()), (24, 21));
+    }
 
     #[test]
     fn special_characters_are_escaped_in_every_format() {

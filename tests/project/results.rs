@@ -43,11 +43,11 @@ fn regenerated(document: &str) -> String {
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
             "first-command" => tables::first_command(),
-            "challenges" => tables::challenges(),
             "simulated" => tables::simulated(),
-            "maelstrom" => tables::maelstrom(),
+            "maelstrom-origins" => tables::maelstrom_origins(),
             "following-along" => maelstrom_commands::following_along(challenge()),
-            _ => panic!("{document} asks for the unknown text {name}"),
+            _ => tables::maelstrom(name)
+                .unwrap_or_else(|| panic!("{document} asks for the unknown text {name}")),
         };
         expected += &format!("{START}{name} -->\n\n{generated}\n{END}{after}");
     }

@@ -27,8 +27,6 @@ pub struct Suite {
     pub options: String,
     #[serde(default)]
     pub fly: BTreeMap<String, f64>,
-    #[serde(default)]
-    pub ours: BTreeMap<String, f64>,
 }
 
 pub fn suites() -> Vec<Suite> {

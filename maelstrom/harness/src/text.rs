@@ -196,6 +196,14 @@ pub fn rounded(number: f64, decimals: usize) -> String {
     }
 }
 
+/// Returns the text with an uppercase first letter.
+#[doc(hidden)]
+pub fn capitalized(text: &str) -> String {
+    let mut chars = text.chars();
+    let first = chars.next().into_iter().flat_map(char::to_uppercase);
+    first.chain(chars).collect()
+}
+
 /// Returns the last character boundary at or before the byte offset `max`.
 pub fn floor_char_boundary(text: &str, max: usize) -> usize {
     let is_boundary = |&offset: &usize| text.is_char_boundary(offset);

@@ -26,7 +26,7 @@ use crate::results::{Bench, SuiteResult};
 use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Storage, Task};
 use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
-use crate::table::wrap_text;
+use crate::table::{line_width, wrap_text};
 use crate::views::suites::both_solutions;
 use crate::views::{json, junit, slowest_values, suites, tune_command};
 
@@ -250,7 +250,11 @@ fn run_and_compare(harness: &HarnessChoice, is_verbose: bool) -> Result<Vec<Suit
     if is_verbose {
         print(&both_solutions::details(&harness.jobs, &results));
     }
-    print(&both_solutions::to_text(&harness.jobs, &results));
+    print(&both_solutions::to_text(
+        &harness.jobs,
+        &results,
+        line_width(),
+    ));
     Ok(results)
 }
 

@@ -74,6 +74,8 @@ pub struct Section {
 pub struct ComparedRow {
     /// The name of the property.
     pub name: String,
+    /// The name in a table. That of a latency says which one it is, whereas scripts rely on `name`.
+    label: String,
     /// The value in each run, or `–` if a run has none.
     pub values: Vec<String>,
     /// Each run's change relative to the first run, such as `+5.0 %`. The string is empty for the first run and for
@@ -360,7 +362,7 @@ fn table_lines(sections: &[Section], run_count: usize) -> Vec<Vec<String>> {
             lines.push(vec!["  none".to_owned()]);
         }
         for row in &section.rows {
-            let mut cells = vec![format!("  {}", row.name)];
+            let mut cells = vec![format!("  {}", row.label)];
             cells.extend(fit_cells(&Vec::from_iter(row.cells()), max_chars));
             lines.push(cells);
         }
@@ -420,7 +422,7 @@ fn render_section(section: &Section) -> Markup {
         let cells = values.iter().zip(&row.changes).map(|(value, change)| {
             html! { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
         });
-        table.push([html! { (row.name) }].into_iter().chain(cells));
+        table.push([html! { (row.label) }].into_iter().chain(cells));
     }
     html! {
         h2 { (section.heading()) }
@@ -438,6 +440,7 @@ fn build_row(
     let value = |run| value(run).unwrap_or("–".to_owned());
     ComparedRow {
         name: name.to_owned(),
+        label: name.to_owned(),
         values: runs.iter().map(value).collect(),
         changes: vec![String::new(); runs.len()],
     }
@@ -499,12 +502,20 @@ fn metric_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
         .flat_map(|metrics| metrics.values.keys())
         .filter(|metric| matches!(metric, Metric::Workload(_)))
         .collect();
+    let latencies = runs
+        .iter()
+        .map(|run| run.stored.latencies())
+        .max()
+        .unwrap_or_default();
     let rows = Metric::COMMON
         .iter()
         .chain(workload_metrics)
         .filter_map(|metric| {
             let value = |run: &ComparedRun| run.stored.metric(metric);
-            numeric_row(metric.name(), runs.iter().map(value))
+            Some(ComparedRow {
+                label: latencies.label(metric),
+                ..numeric_row(metric.name(), runs.iter().map(value))?
+            })
         });
     let operations = |run: &ComparedRun| match run.stored.operations {
         Some(count) if run.history.is_empty() => Some(count as f64),
@@ -547,6 +558,7 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
     let change_text = |value: &Option<f64>| Some(format_change(values[0]?, (*value)?));
     Some(ComparedRow {
         name: name.to_owned(),
+        label: name.to_owned(),
         values: values.iter().map(format_value).collect(),
         changes: values
             .iter()

@@ -299,6 +299,10 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
         ("messages of clients", "net clients msg-count"),
         ("values that became stable", "workload stable-count"),
         ("values that were lost", "workload lost-count"),
+        (
+            "writes that never became visible",
+            "workload never-seen-count",
+        ),
         ("worst realtime lag (s)", "workload worst-realtime-lag lag"),
     ];
     html! {
@@ -320,7 +324,7 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
                 }
             }
         } }
-        p.quiet { "These are the latencies of successful requests." }
+        p.quiet { "These are reply latencies, from a successful request to its reply." }
         table {
             @for (name, path) in metric_paths {
                 @if let Some(value) = lookup(path) { tr { td { (name) } td.n { (format_value(value)) } } }

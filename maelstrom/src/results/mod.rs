@@ -10,10 +10,10 @@
 mod assessment;
 mod bench;
 mod bytes;
-mod connected;
 mod curve;
 mod evidence;
 mod handler_problems;
+mod latency;
 mod lessons;
 mod load;
 mod load_meter;
@@ -21,6 +21,7 @@ mod recovery;
 mod reference;
 mod refusals;
 mod run;
+mod slowest_value;
 mod status;
 mod suite;
 mod targets;
@@ -29,11 +30,11 @@ mod warnings;
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
-pub use connected::{CONNECTED_NOTE, SlowestValue};
 pub use curve::ScaledReference;
 pub use eddy_harness::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
+pub use latency::{Latencies, Latency, NEVER, NEVER_NOTE, never_seen_count};
 pub use lessons::section_for;
 pub use load::MachineLoad;
 pub use load_meter::LoadMeter;
@@ -42,6 +43,7 @@ pub use refusals::Refusals;
 pub use run::{
     RunResult, count_mismatches, first_statement, is_fatal_to_all_runs, is_valid_in_eddy,
 };
+pub use slowest_value::SlowestValue;
 pub use status::SuiteStatus;
 pub use suite::{SuiteResult, low_rate};
 pub use targets::{

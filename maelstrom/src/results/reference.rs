@@ -1,7 +1,7 @@
 //! Provides the *reference results*: the metrics of our own node programs in simulated runs. Users compare their
 //! programs with these results. Eddy embeds the results, because our programs may not be installed.
 //!
-//! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
+//! `make reference` generates `reference.json` by testing those programs exactly like a user's.
 //!
 //! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The solution
 //! comes in two versions: a short *one-file* solution, and a more robust *hardened* solution.
@@ -16,7 +16,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::{Bench, Metric, Metrics, RunResult, SuiteResult, bytes_per_op};
+use super::{Bench, Metric, Metrics, RunResult, SuiteResult, bytes_per_op, never_seen_count};
 use crate::check::Verdict;
 use crate::suite::{HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, Suite, selects_step};
 
@@ -49,11 +49,12 @@ pub struct ReferenceRun {
     bytes_per_op: Option<f64>,
     median_ms: Option<f64>,
     max_ms: Option<f64>,
-    /// The connected latencies, which only a set under faults has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     connected_median_ms: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     connected_max_ms: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    never_seen_count: Option<f64>,
 }
 
 impl Reference {
@@ -164,17 +165,12 @@ impl Reference {
 
 impl ReferenceRun {
     /// Extracts the metrics that `eddy scorecard` and the rankings show.
-    pub(crate) fn from_result(run: &RunResult, has_faults: bool) -> ReferenceRun {
+    pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
         let rounded_value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
-        let connected = |metric: Metric| {
-            if !has_faults {
-                return None;
-            }
-            rounded_value(metric.connected()?)
-        };
+        let connected = |metric: Metric| rounded_value(metric.connected()?);
         ReferenceRun {
             seed: run.seed,
             correct: !run.has_bug(),
@@ -185,6 +181,7 @@ impl ReferenceRun {
             max_ms: rounded_value(Metric::Max),
             connected_median_ms: connected(Metric::Median),
             connected_max_ms: connected(Metric::Max),
+            never_seen_count: rounded_value(never_seen_count()),
         }
     }
 
@@ -195,6 +192,7 @@ impl ReferenceRun {
             (bytes_per_op(), self.bytes_per_op),
             (Metric::Median, self.median_ms),
             (Metric::Max, self.max_ms),
+            (never_seen_count(), self.never_seen_count),
             // Only a run that lost values has no latency. The other runs of its program would make it seem fast.
             (
                 Metric::Workload("lost-count".to_owned()),

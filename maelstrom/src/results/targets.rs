@@ -10,11 +10,10 @@
 use std::collections::BTreeMap;
 
 use eddy_harness::names::similar;
-use eddy_harness::text::rounded;
+use eddy_harness::text::{counted, rounded};
 use serde::Serialize;
 
-use super::{Metric, Metrics, RunResult};
-use crate::history::quantile;
+use super::{Metric, Metrics, RunResult, never_seen_count};
 use crate::suite::Suite;
 
 const LATENCIES: [Metric; 4] = [Metric::Median, Metric::P95, Metric::P99, Metric::Max];
@@ -52,12 +51,15 @@ pub struct Spread {
 
 impl Spread {
     /// Returns the spread of a metric over the runs that measured it. Returns `None` if no run measured it. A latency
-    /// has no spread either if any run lost values, because that run would be the worst.
+    /// has no spread either if any run lost values or never saw a write, because that run would be the worst.
     pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
-        let mut all_metrics = runs.iter().filter_map(RunResult::metrics);
-        if LATENCIES.contains(&metric.plain())
-            && all_metrics.any(|metrics| lost_value_count(metrics) > 0)
-        {
+        let is_unbounded = |metrics: &Metrics| {
+            let has_lost_values = lost_value_count(metrics) > 0;
+            let has_never_seen_writes = metrics.values.contains_key(&never_seen_count());
+            (has_lost_values && LATENCIES.contains(&metric.plain()))
+                || (has_never_seen_writes && metric.is_connected())
+        };
+        if runs.iter().filter_map(RunResult::metrics).any(is_unbounded) {
             return None;
         }
         let mut values: Vec<f64> = runs
@@ -67,7 +69,7 @@ impl Spread {
         values.sort_unstable_by(f64::total_cmp);
         Some(Spread {
             min: *values.first()?,
-            median: quantile(&values, 0.5)?,
+            median: f64::midpoint(values[(values.len() - 1) / 2], values[values.len() / 2]),
             max: *values.last()?,
         })
     }
@@ -157,9 +159,16 @@ fn description_and_unit(metric: &Metric) -> (&str, &str) {
 fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
     let name = metric.name();
     if metric.is_connected() {
-        return format!(
-            "{name} is unknown: it needs a broadcast or g-set whose history says which links were down"
-        );
+        return match metrics.values.get(&never_seen_count()) {
+            Some(&count) => format!(
+                "{name} has no value, because {} never became visible",
+                counted(count as usize, "write")
+            ),
+            None => format!(
+                "{name} is unknown: it needs a run of broadcast, g-set, g-counter, kafka or txn-rw-register, in which \
+                 a read could have missed a write, and whose history says which links were down"
+            ),
+        };
     }
     let similar_names = similar(name, metrics.values.keys().map(Metric::name));
     match (metric, similar_names.first()) {
@@ -195,6 +204,10 @@ pub fn format_metric_value(metric: &Metric, value: f64) -> String {
         // Use more decimals, so that a fraction just below 1 is not rounded to 1.
         Metric::Ok if value > 0.999 => rounded(value, 5),
         Metric::Ok => rounded(value, 3),
+        _ if value > 0.0 && value < 0.1 => {
+            let decimals_for_two_digits = (1.0 - value.log10().floor()) as usize;
+            format!("{value:.decimals_for_two_digits$}")
+        }
         Metric::MsgsPerOp if value < 1000.0 => format!("{value:.2}"),
         _ if value < 10.0 => rounded(value, 2),
         _ if value < 100.0 => rounded(value, 1),
@@ -256,6 +269,23 @@ mod tests {
                 "{line}"
             );
         }
+    }
+
+    #[test]
+    fn small_values_keep_two_significant_digits() {
+        let values = [0.0, 0.004, 0.0567, 0.5];
+        assert_eq!(
+            values.map(|value| format_metric_value(&Metric::MsgsPerOp, value)),
+            ["0.00", "0.0040", "0.057", "0.50"]
+        );
+    }
+
+    #[test]
+    fn median_of_two_runs_is_their_mean() {
+        let result =
+            crate::results::SuiteResult::example("5c", &[&[("max", 1.0)], &[("max", 4.0)]]);
+        let spread = Spread::from_runs(&result.runs, &Metric::Max).unwrap();
+        assert_eq!(spread.median, 2.5);
     }
 
     #[test]

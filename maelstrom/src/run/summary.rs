@@ -433,13 +433,18 @@ impl ConsoleSummary<'_> {
         }
         // The *stable latency* of a value is the time from its acknowledgment until it appears in all later reads.
         let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
+        let connected_ms = |quantile| connected_latency(&edn, quantile).map(rounded);
+        let stable = stable_latency_ms(0.5).zip(stable_latency_ms(1.0));
         if number_at("workload lost-count").is_some_and(|count| count > 0.0) {
             text += "; no stable latency, because values were lost";
-        } else if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
-            text += &format!("; stable latency {median} ms median, {max} ms max");
-            let connected_ms = |quantile| connected_latency(&edn, quantile).map(rounded);
+        } else if number_at("workload never-seen-count").is_some() {
+            text += "; no connected latency, because some writes never became visible";
+        } else {
+            if let Some((median, max)) = &stable {
+                text += &format!("; stable latency {median} ms median, {max} ms max");
+            }
             match connected_ms(0.5).zip(connected_ms(1.0)) {
-                Some(connected) if connected == (median, max) => {}
+                connected if connected == stable => {}
                 Some((median, max)) => {
                     text += &format!("; connected latency {median} ms median, {max} ms max");
                 }

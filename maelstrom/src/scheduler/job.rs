@@ -224,12 +224,14 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
     SeedList::of(spec, default_count, spec.config.seed)
 }
 
-/// Returns whether a suite looks for bugs, and therefore needs several seeds. A suite does so if it
-/// is a challenge, or if its performance goals are waived. All others just measure performance. The
+/// Returns whether a suite needs several seeds. It does if it looks for bugs, because it is a challenge or its goals
+/// are waived. So does a built-in suite with faults, whose metrics depend on the faults that a seed chooses. The
 /// one-file solution gets the seeds of the hardened one beside it.
 fn needs_several_seeds(suite: &Suite) -> bool {
+    let is_built_in = suite.goal_policy != GoalPolicy::Enforced;
     suite.challenge.is_some()
         || (suite.goal_policy == GoalPolicy::Waived && !suite.is_beside_hardened)
+        || (is_built_in && suite.has_faults())
 }
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ pub use choice::{HarnessChoice, RunPreferences};
 pub use job::Job;
 pub use maelstrom::with_installed_launcher;
 pub use purpose::{Purpose, Storage};
-pub use reference::{reference_run, reference_seeds};
+pub use reference::{are_correct_in_process, reference_runs};
 use seeds::SeedList;
 pub use strategies::Strategies;
 pub use swarm::Strategy;

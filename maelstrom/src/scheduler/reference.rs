@@ -1,12 +1,7 @@
-//! Produces the *reference results*, which are the metrics of this project's own solutions. Eddy includes these results
-//! so that users can compare their own solutions with them.
+//! Runs a built-in test with the plans and the seeds of `eddy test`, for Eddy's own tests.
 //!
-//! The solutions are not linked into the `eddy` binary, so the binary cannot compute these results. A test computes
-//! them instead, and that test is the only user of this module.
-//!
-//! A simulation of the compiled programs has the same requests and faults, but slightly different timing. Message
-//! counts are usually close. Latencies can differ much more in a test without network latency: kafka's
-//! `compare-and-set` waits only after a conflict, and the timing decides how many conflicts it has.
+//! This produces the *reference results*, which are the metrics of this project's own programs. Eddy includes them so
+//! that users can compare their programs with ours.
 
 use std::path::Path;
 
@@ -15,66 +10,67 @@ use glomers::{Context, IntoNode};
 
 use super::{Job, Task};
 use crate::Workbench;
-use crate::results::{Metrics, ReferenceRun, RunResult};
-use crate::run::ScaledHost;
-use crate::seed::Seed;
+use crate::results::{ReferenceRun, RunResult};
+use crate::run::run_in_memory;
 use crate::simulation::Run;
-use crate::spec::RunPlan;
+use crate::spec::{RunPlan, TestConfig};
 use crate::suite::Suite;
 
-/// Returns a job (a test with its list of seeds) that simulates a built-in suite. The job has the same
-/// settings that Eddy's commands use by default for a user's program.
-fn default_job(challenge: &str) -> Job {
+/// Returns the job with which Eddy's commands simulate a user's program in the built-in suite `challenge`.
+fn default_job(challenge: &str, program: &Path, args: &[String], overrides: TestConfig) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
         .remove(0)
-        .adapt_to_program(&[]);
-    Task::new(suite, Path::new("node"), &Workbench::new())
-        .and_then(|task| Job::simulated(&task))
-        .expect("the official options fit together")
+        .adapt_to_program(args);
+    let mut jobs = [Task::new(suite, program, &Workbench::new())
+        .and_then(|task| Job::simulated(&task.with_overrides(overrides)))
+        .expect("the official options fit together")];
+    Job::tag_runs(&mut jobs);
+    let [job] = jobs;
+    job
 }
 
-/// Returns the seeds that the reference results use for `challenge`, which is a name such as `3d` or `lin-kv`.
+/// Simulates `program` in a built-in suite such as `3d` or `lin-kv`, with its timers scaled by `scale`. The iterator
+/// performs one run for each seed.
 ///
 /// # Panics
 ///
-/// Panics if there is no such challenge.
-pub fn reference_seeds(challenge: &str) -> Vec<u64> {
-    default_job(challenge).seeds().map(|seed| seed.0).collect()
-}
-
-/// Simulates a built-in suite, with the nodes' timers scaled by `scale`.
-///
-/// The nodes are created by `make_node` and run inside this process, not as separate binaries. The result of simulating
-/// a separate binary can depend on the compiler, the C library and the operating system, but this result does not.
-///
-/// # Panics
-///
-/// Panics if there is no such challenge, or if a node crashes.
-pub fn reference_run<M: IntoNode + 'static>(
+/// Panics if there is no such suite, or if the program cannot be simulated.
+pub fn reference_runs(
     challenge: &str,
-    seed: u64,
+    program: &Path,
+    args: &[String],
     scale: TimerScale,
+) -> impl ExactSizeIterator<Item = ReferenceRun> + use<> {
+    let overrides = TestConfig {
+        timer_scale: (scale != TimerScale::ONE).then_some(scale),
+        ..TestConfig::default()
+    };
+    let job = default_job(challenge, program, args, overrides);
+    Vec::from_iter(job.seeds()).into_iter().map(move |seed| {
+        let run = run_in_memory(&job.spec, seed).expect("the program can be simulated");
+        ReferenceRun::from_result(&run)
+    })
+}
+
+/// Returns whether every seed of a built-in suite finds the nodes correct. They run inside this process, which is
+/// quicker than a simulation of programs and works on every platform.
+///
+/// # Panics
+///
+/// Panics if there is no such suite, or if a node crashes.
+pub fn are_correct_in_process<M: IntoNode + 'static>(
+    challenge: &str,
     make_node: impl Fn(&Context) -> M + Clone + 'static,
-) -> ReferenceRun {
-    let spec = default_job(challenge).spec;
-    let run_plan = RunPlan::new(&spec, Seed(seed)).expect("the official options fit together");
-    let inner = SimulatedHost::new(
-        NodeFactory::new(make_node),
-        &spec.settings.nodes,
-        Seed(seed),
-    )
-    .expect("a runtime without I/O can be built");
-    let host = ScaledHost { inner, scale };
-    let run = Run::perform(run_plan.runner_plan(), host, run_plan.summary());
-    assert!(run.failure().is_none(), "{:?}", run.failure());
-    ReferenceRun::from_result(
-        &RunResult {
-            seed: Some(seed),
-            warnings: run.warnings().to_vec(),
-            ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
-        }
-        .with_bytes(|| Some(run.message_table())),
-        !spec.config.faults().is_empty(),
-    )
+) -> bool {
+    let job = default_job(challenge, Path::new("node"), &[], TestConfig::default());
+    job.seeds().all(|seed| {
+        let plan = RunPlan::new(&job.spec, seed).expect("the official options fit together");
+        let factory = NodeFactory::new(make_node.clone());
+        let host = SimulatedHost::new(factory, &job.spec.settings.nodes, seed)
+            .expect("a runtime without I/O can be built");
+        let run = Run::perform(plan.runner_plan(), host, plan.summary());
+        assert!(run.failure().is_none(), "{:?}", run.failure());
+        !RunResult::from_results(run.results(), run.history(), run.warnings().to_vec()).has_bug()
+    })
 }

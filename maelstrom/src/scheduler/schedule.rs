@@ -50,10 +50,12 @@ impl HarnessChoice {
         if jobs.is_empty() {
             return self.announcement.clone();
         }
-        let runs = counted(
-            jobs.iter().map(|job| job.seeds.count() as usize).sum(),
-            "run",
-        );
+        let real_time_count: u64 = jobs.iter().map(|job| job.seeds.count()).sum();
+        let total = total_runs(&Series::of(&self.jobs)).unwrap_or(real_time_count);
+        let mut runs = counted(total as usize, "run");
+        if total > real_time_count {
+            runs += &format!(", {real_time_count} of them in real time");
+        }
         let duration = format!("That takes {} for {runs}.", self.duration_of(&jobs));
         let fits_on_line = self.announcement.len() + duration.len() < line_width();
         let separator = if fits_on_line { ' ' } else { '\n' };
@@ -206,6 +208,7 @@ impl HarnessChoice {
 fn total_runs(all_series: &[Series<'_>]) -> Option<u64> {
     let total = all_series
         .iter()
+        .filter(|series| series.job.skip_reason.is_none())
         .map(|series| series.job.seeds.count())
         .fold(0, u64::saturating_add);
     (total < u64::MAX).then_some(total)

@@ -1,9 +1,8 @@
-//! Measures the connected latency of a run whose results lack it: a run of Maelstrom, or of Eddy 0.2.9 or earlier.
+//! Measures the connected latency of a run whose results lack it: a run of Maelstrom, or of an earlier Eddy.
 
 use eddy_harness::store::{RunDirectory, RunRecord, value_at};
 
-use crate::check::set_full::SetAnalysis;
-use crate::check::{self, Analysis};
+use crate::check::{self, staleness};
 use crate::edn::Value;
 use crate::history::{History, Kind};
 use crate::workload::Workloads;
@@ -20,34 +19,48 @@ pub fn results_with_connected_latencies(
     Some(results)
 }
 
-/// Adds `connected-latencies` and `slowest-value` to the stored results of a set. Does nothing if the run's history is
-/// incomplete, or does not say which nodes were connected.
+/// Adds the entries that the stored results lack. Does nothing if the run's history is incomplete.
 fn add_connected_latencies(results: &mut Value, record: &RunRecord, history: &History) {
-    let Some(measured) = measure(results, record, history) else {
+    let Some(entries) = measure(results, record, history) else {
         return;
     };
     if let Value::Map(sections) = results
         && let Some(Value::Map(mut stored)) = sections.get(&Value::keyword("workload")).cloned()
     {
-        for key in ["connected-latencies", "slowest-value"] {
-            if let Some(value) = measured.get(key) {
-                stored.insert(Value::keyword(key), value.clone());
-            }
+        for (key, value) in entries {
+            stored.insert(Value::keyword(key), value);
         }
         sections.insert(Value::keyword("workload"), Value::Map(stored));
     }
 }
 
-/// Returns the results of the workload's checker, if they are needed and can be trusted.
-fn measure(results: &Value, record: &RunRecord, history: &History) -> Option<Value> {
-    let is_needed = value_at(results, "workload stable-latencies").is_some()
-        && value_at(results, "workload connected-latencies").is_none();
+/// Returns the entries about the connected latency, if they are needed and can be trusted.
+fn measure(
+    results: &Value,
+    record: &RunRecord,
+    history: &History,
+) -> Option<Vec<(&'static str, Value)>> {
     let completions = history.clients().filter(|entry| entry.kind != Kind::Invoke);
     let operations = value_at(results, "stats count")?.as_number()?;
-    if !is_needed || (completions.count() as f64) < operations {
+    let is_complete =
+        completions.count() as f64 >= operations && results.get("interrupted").is_none();
+    if !is_complete || value_at(results, "workload connected-latencies").is_some() {
         return None;
     }
     let workload = Workloads::default().find(&record.workload).ok()?;
-    let checked = check::check(history, &*workload, &record.settings(&*workload), None);
-    Some(checked.workload_as::<SetAnalysis>()?.to_edn())
+    let settings = record.settings(&*workload);
+    if value_at(results, "workload stable-latencies").is_none() {
+        let staleness = staleness::measure_on(history, &*workload, &settings);
+        return Some(Vec::from_iter(staleness.entry()));
+    }
+    let measured = check::check(history, &*workload, &settings, None)
+        .workload()
+        .to_edn();
+    let entry = |key| Some((key, measured.get(key)?.clone()));
+    Some(
+        ["connected-latencies", "slowest-value"]
+            .into_iter()
+            .filter_map(entry)
+            .collect(),
+    )
 }

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{StoredRun, read_messages};
 use crate::results::{
-    Bench, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count, measure_bytes_per_op,
+    Bench, Latencies, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count,
+    measure_bytes_per_op, never_seen_count,
 };
 use crate::spec::SuiteTag;
 
@@ -142,12 +143,12 @@ impl Measurement {
         }
     }
 
-    /// Adds the connected latencies to a run with faults that an earlier release has stored. This reads its history.
+    /// Adds the connected latencies to a run that an earlier release has stored, if a comparison shows them. This reads
+    /// its history.
     pub fn read_connected_latencies(&mut self) {
-        let is_set = self.metrics.contains_key("stable-count");
-        if is_set
-            && self.has_faults()
+        if self.latencies().metrics().iter().any(Metric::is_connected)
             && !self.has_connected_latency()
+            && !self.has_never_seen_writes()
             && let Some(directory) = self.directory.as_deref().map(RunDirectory::open)
             && let Ok(history) = directory.history()
             && let Some(result) = StoredRun::as_stored(&directory, &history).result
@@ -165,6 +166,22 @@ impl Measurement {
             matches!(name, Some("--schedule" | "--swarm" | "--crashes"))
         };
         !self.record.faults.is_empty() || test_options(&self.record).iter().any(injects_faults)
+    }
+
+    /// Returns the latencies by which programs are compared in the run's test.
+    pub fn latencies(&self) -> Latencies {
+        let measured = Latencies::of_run(|metric| self.metrics.get(metric.name()).copied());
+        match measured {
+            Latencies::Stable if self.has_faults() => Latencies::Connected,
+            _ => measured.max(Latencies::of_workload_name(
+                &self.record.workload,
+                self.has_faults(),
+            )),
+        }
+    }
+
+    pub fn has_never_seen_writes(&self) -> bool {
+        self.metrics.contains_key(never_seen_count().name())
     }
 
     pub fn has_connected_latency(&self) -> bool {
@@ -222,9 +239,11 @@ impl Measurement {
 
     pub fn value(&self, metric: &Metric) -> Option<f64> {
         let value = |metric: &Metric| self.metrics.get(metric.name()).copied();
-        // Without faults, a connected latency that an earlier release did not store is the stable one.
+        // For a set without faults, a connected latency that an earlier release did not store is the stable one.
         match value(metric) {
-            None if metric.is_connected() && !self.has_faults() => value(&metric.plain()),
+            None if metric.is_connected() && self.latencies() == Latencies::Stable => {
+                value(&metric.plain())
+            }
             stored => stored,
         }
     }

@@ -1,6 +1,7 @@
 //! Reads the runs that Eddy or Maelstrom has left in the *store*, the directory in which Eddy saves runs.
 
 mod analysis;
+mod columns;
 mod connected;
 mod disagreement;
 mod find;
@@ -12,6 +13,7 @@ mod slowest_value;
 mod text;
 
 pub use analysis::{Analysis, Source};
+pub use columns::LatencyColumn;
 pub use connected::results_with_connected_latencies;
 pub use disagreement::{Disagreement, is_anomaly_missed};
 pub use find::{find_runs, is_run, is_same_run, runs_within, store_of};

@@ -13,7 +13,8 @@ use super::{Analysis, Source, results_with_connected_latencies, store_of, text};
 use crate::edn::{self, Value};
 use crate::history::History;
 use crate::results::{
-    Metric, Metrics, Refusals, RunResult, SlowestValue, count_mismatches, is_valid_in_eddy,
+    Latencies, Metric, Metrics, Refusals, RunResult, SlowestValue, count_mismatches,
+    is_valid_in_eddy,
 };
 use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
@@ -149,6 +150,11 @@ impl StoredRun {
     /// Returns the value of a metric, if the run measured it.
     pub fn metric(&self, metric: &Metric) -> Option<f64> {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
+    }
+
+    /// Returns the latencies that the run has measured.
+    pub fn latencies(&self) -> Latencies {
+        Latencies::of_run(|metric| self.metric(metric))
     }
 
     /// Returns the [cause](RunResult::cause) of the run's result.

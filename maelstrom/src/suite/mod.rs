@@ -224,6 +224,19 @@ impl Suite {
                 .any(|challenge| challenge.eq_ignore_ascii_case(name))
     }
 
+    /// Returns the name of the workload in the suite's options.
+    pub fn workload_name(&self) -> Option<&str> {
+        let mut words = self.options.iter().flat_map(|word| word.split('='));
+        words.find(|word| matches!(*word, "-w" | "--workload"))?;
+        words.next()
+    }
+
+    /// Returns whether the suite's options inject faults, or the user has added faults that lift its targets.
+    pub fn has_faults(&self) -> bool {
+        let mut words = self.options.iter().flat_map(|word| word.split('='));
+        self.has_lifted_targets || words.any(|word| matches!(word, "--nemesis" | "--schedule"))
+    }
+
     /// Returns whether the suite is one of Fly.io's parts, or the basic test of another workload.
     pub fn is_part(&self) -> bool {
         self.challenge.is_some() || self.name == self.bin

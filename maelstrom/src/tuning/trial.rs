@@ -109,12 +109,11 @@ impl Trial {
     /// Returns whether the first runs of two trials, which share a seed, have about the same metrics.
     pub(super) fn resembles(&self, other: &Trial) -> bool {
         let is_similar = |metric: &Metric| {
-            let [Some(a), Some(b)] =
-                [self, other].map(|trial| value(&trial.result.runs[0], metric))
-            else {
-                return false;
+            let values = [self, other].map(|trial| value(&trial.result.runs[0], metric));
+            let [Some(a), Some(b)] = values else {
+                return values == [None, None];
             };
-            let tolerance = match metric {
+            let tolerance = match metric.plain() {
                 Metric::MsgsPerOp => MESSAGES_TOLERANCE * a.max(b),
                 // In real time, a single late thread decides the maximum.
                 Metric::Max if self.result.bench != Bench::Simulated => f64::INFINITY,
@@ -123,7 +122,12 @@ impl Trial {
             (a - b).abs() <= tolerance
         };
         [self.status(), other.status()] == [Status::Measured; 2]
-            && Metric::MAIN.iter().all(is_similar)
+            && self
+                .result
+                .latencies()
+                .main_metrics()
+                .iter()
+                .all(is_similar)
     }
 }
 

@@ -1,10 +1,10 @@
 //! Formats the table of metrics in the result of a command such as `eddy test 3d`.
 
-use super::scorecard::{Comparison, ScorecardLine};
+use super::scorecard::ScorecardLine;
 use crate::report::BuildComparison;
 use crate::results::{
-    Bench, CONNECTED_NOTE, MISSING_BYTES_NOTE, Metric, Reference, SuiteResult, bytes_per_op,
-    format_metric_or_dash,
+    Bench, Latencies, MISSING_BYTES_NOTE, Metric, NEVER_NOTE, Reference, SuiteResult, bytes_per_op,
+    format_bound,
 };
 use crate::table::{Table, wrap_text};
 
@@ -18,8 +18,9 @@ pub(super) fn format_metrics(
     if result.runs.iter().all(|run| run.metrics().is_none()) {
         return None;
     }
-    let comparisons = line.comparisons(&shown_metrics(line, result));
-    let has_limits = comparisons.iter().any(Comparison::has_limit);
+    let latencies = result.latencies();
+    let limits = &result.suite.limits;
+    let has_limits = !limits.is_empty();
     let solutions = if result.has_own_options() {
         Reference::solutions(&line.suite, result.runs.len())
     } else {
@@ -42,32 +43,37 @@ pub(super) fn format_metrics(
         table.push(["result".to_owned(), assessment, previous.result()]);
     }
     let mut notes = Vec::new();
-    for comparison in &comparisons {
-        let metric = &comparison.metric;
-        let mut has_gap = result.worst(metric).is_none();
-        let mut format_value = |value: Option<f64>| {
-            has_gap |= value.is_none();
-            format_metric_or_dash(metric, value)
-        };
-        let [name, user_value, limit, _] = comparison.cells();
-        let mut cells = vec![name, user_value];
+    let mut current_latency = None;
+    for metric in &shown_metrics(line, result, latencies) {
+        let latency = latencies.latency_of(metric);
+        if let Some(latency) = latency.filter(|latency| current_latency != Some(*latency)) {
+            table.push([latency.definition()]);
+        }
+        current_latency = latency;
+        let mut cells = vec![
+            metric.plain().name().to_owned(),
+            result.format_worst(metric),
+        ];
         if let Some(previous) = previous {
             // The worst run of a build that failed is the failure. Its other runs would flatter it.
             cells.push(match previous.failure() {
                 Some(_) => "–".to_owned(),
-                None => format_value(previous.worst(&result.shown(metric), &seeds)),
+                None => previous.format_worst(metric, &seeds),
             });
         }
         if has_limits {
-            cells.push(limit);
+            let limit = limits.get(metric).map(|&limit| format_bound(metric, limit));
+            cells.push(limit.unwrap_or_default());
         }
-        for (_, solution) in &solutions {
-            cells.push(format_value(solution.worst_shown(metric)));
+        cells.extend(solutions.iter().map(|(_, ours)| ours.format_worst(metric)));
+        if *metric == bytes_per_op() {
+            let previous = previous.filter(|previous| previous.failure().is_none());
+            let has_gap = previous.is_some_and(|previous| previous.worst(metric, &seeds).is_none());
+            if has_gap || result.worst(metric).is_none() {
+                notes.push(MISSING_BYTES_NOTE.to_owned());
+            }
         }
         table.push(cells);
-        if has_gap && *metric == bytes_per_op() {
-            notes.push(MISSING_BYTES_NOTE.to_owned());
-        }
     }
     if let Some(previous) = previous
         && previous.failure().is_none()
@@ -75,12 +81,11 @@ pub(super) fn format_metrics(
     {
         notes.push(note);
     }
-    let mut shown_results = solutions.iter().map(|(_, ours)| ours).chain([result]);
-    if shown_results.any(SuiteResult::needs_connected_note) {
-        notes.push(CONNECTED_NOTE.to_owned());
+    if result.has_never_seen_writes() && line.has_multiple_nodes() {
+        notes.push(NEVER_NOTE.to_owned());
     }
     if let Some((_, ours)) = solutions.first() {
-        notes.push(describe_our_runs(ours, result));
+        notes.extend(describe_our_runs(ours, result));
     }
     let mut text = table.to_text();
     text.extend(notes.iter().map(|note| wrap_text(note, "") + "\n"));
@@ -92,26 +97,25 @@ pub(super) fn format_metrics(
     Some(text)
 }
 
-/// Returns the metrics that get a row even if they have no limit.
-fn shown_metrics(line: &ScorecardLine, result: &SuiteResult) -> Vec<Metric> {
-    let mut metrics = result.suite.shown_metrics.clone();
+/// Returns the metrics that get a row.
+fn shown_metrics(line: &ScorecardLine, result: &SuiteResult, latencies: Latencies) -> Vec<Metric> {
+    let suite = &result.suite;
+    let mut wanted = Vec::new();
     if line.has_multiple_nodes() {
-        metrics.extend(Metric::MAIN);
-        metrics.push(bytes_per_op());
+        wanted.extend(latencies.main_metrics());
+        wanted.push(bytes_per_op());
     }
-    if !metrics.contains(&Metric::Ok) {
-        metrics.push(Metric::Ok);
-    }
-    metrics
+    wanted.extend(suite.limits.keys().chain(&suite.shown_metrics).cloned());
+    wanted.push(Metric::Ok);
+    latencies.columns(wanted)
 }
 
-/// Says how the measurement of our solutions differs from that of the user's program.
-fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> String {
+/// Says how the measurement of our solutions differs from that of the user's program, if it does.
+fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> Option<String> {
     let seeds = |result: &SuiteResult| Vec::from_iter(result.runs.iter().map(|run| run.seed));
-    let conditions = if yours.bench == Bench::Simulated && seeds(ours) != seeds(yours) {
-        " on other seeds"
+    if yours.bench != Bench::Simulated {
+        Some("Ours ran in simulation.".to_owned())
     } else {
-        ""
-    };
-    format!("Ours were simulated in process{conditions}, where I/O takes no time.")
+        (seeds(ours) != seeds(yours)).then(|| "Ours ran on other seeds.".to_owned())
+    }
 }

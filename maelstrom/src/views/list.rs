@@ -7,19 +7,25 @@ use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, format_metric_or_dash};
 use crate::spec::SuiteTag;
-use crate::stored::{StoredRun, exported_status};
+use crate::stored::{LatencyColumn, StoredRun, exported_status};
 use crate::table::Table;
 
 /// Formats the runs as a table with one row per run. A failed run's row is followed by the cause of the failure.
 /// `omitted_count` is the number of older runs that are not listed.
 pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
-    let header = ["run", "test", "verdict"]
+    let columns = LatencyColumn::all_of(runs.iter().map(|(_, run)| run));
+    let leading = ["run", "test", "verdict", Metric::MsgsPerOp.name()].map(str::to_owned);
+    let titles = leading.iter().map(|_| String::new());
+    let titles: Vec<String> = titles
+        .chain(columns.iter().map(LatencyColumn::title))
+        .collect();
+    let header = leading
         .into_iter()
-        .chain(Metric::MAIN.iter().map(Metric::name))
-        .chain(["operations", "ok", "label", "program", "what"]);
-    let mut table = Table::new(header);
+        .chain(columns.iter().map(LatencyColumn::heading))
+        .chain(["operations", "ok", "label", "program", "what"].map(str::to_owned));
+    let mut table = Table::new(header).with_titles(titles);
     for (path, run) in runs {
-        table.push(cells(path, run));
+        table.push(cells(path, run, &columns));
         if let Some(cause) = run.cause() {
             table.push_unwrapped_note(&cause);
         }
@@ -31,7 +37,7 @@ pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     text.trim_end().to_owned()
 }
 
-fn cells(path: &Path, run: &StoredRun) -> Vec<String> {
+fn cells(path: &Path, run: &StoredRun, columns: &[LatencyColumn]) -> Vec<String> {
     let record = run.record.as_ref();
     let or_dash = |text: Option<String>| text.unwrap_or("–".to_owned());
     let format_metric = |metric: &Metric| format_metric_or_dash(metric, run.metric(metric));
@@ -39,8 +45,9 @@ fn cells(path: &Path, run: &StoredRun) -> Vec<String> {
         path.display().to_string(),
         or_dash(SuiteTag::format_names(&run.tags)),
         run.display_status(),
+        format_metric(&Metric::MsgsPerOp),
     ];
-    cells.extend(Metric::MAIN.iter().map(format_metric));
+    cells.extend(columns.iter().map(|column| or_dash(column.cell(run))));
     cells.extend([
         or_dash(run.operations.map(|count| count.to_string())),
         format_metric(&Metric::Ok),

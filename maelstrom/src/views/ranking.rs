@@ -12,14 +12,17 @@ use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 
 use crate::results::{
-    Assessment, CONNECTED_NOTE, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult,
-    bytes_per_op, format_bound, format_metric_or_dash, format_metric_value,
+    Assessment, Latencies, MISSING_BYTES_NOTE, Metric, NEVER_NOTE, Reference, Spread, SuiteResult,
+    bytes_per_op, format_bound, format_metric_value, never_seen_count,
 };
 use crate::suite::Suite;
-use crate::table::{Table, wrap_text};
+use crate::table::{Table, line_width, wrap_text};
 
-/// The maximum length of a program name, in characters. This limit keeps the table within 100 columns.
+/// The maximum length of a program name, in characters.
 const NAME_CHARS_MAX: usize = 22;
+
+/// A narrow table cuts the names down to no less than this, which is enough for those of our steps.
+const NAME_CHARS_MIN: usize = 15;
 
 /// The results of several programs.
 pub struct Ranking {
@@ -29,6 +32,13 @@ pub struct Ranking {
     /// A one-line description of the test's options.
     conditions: String,
     entries: Vec<Entry>,
+}
+
+/// How much a table says.
+#[derive(Clone, Copy)]
+struct Layout {
+    has_ranges: bool,
+    name_chars: usize,
 }
 
 /// The runs of one program.
@@ -68,53 +78,24 @@ impl Entry {
     }
 
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
-        metric_range(&self.result, &self.result.shown(metric))
+        metric_range(&self.result, metric)
     }
 
-    /// Returns the program's point in the chart, with the latencies of its row.
-    fn point(&self) -> Option<Point> {
-        Some(Point {
-            latencies: vec![
-                self.metric_range(&Metric::Median)?,
-                self.metric_range(&Metric::Max)?,
-            ],
-            ..chart_point(self.label.clone(), self.kind, &self.result)?
-        })
-    }
-
-    fn format_cell(&self, metric: &Metric) -> String {
-        let Some(span) = self.metric_range(metric) else {
-            return "–".to_owned();
-        };
-        let [low, median, high] =
-            [span.low, span.median, span.high].map(|v| format_metric_value(metric, v));
-        if low == high {
-            median
-        } else {
-            format!("{median} ({low}–{high})")
+    fn format_cell(&self, metric: &Metric, has_range: bool) -> String {
+        let span = self.metric_range(metric);
+        let median = self.result.format(metric, span.map(|span| span.median));
+        let range = span
+            .filter(|_| has_range)
+            .map(|span| [span.low, span.high].map(|value| format_metric_value(metric, value)));
+        match range {
+            Some([low, high]) if low != high => format!("{median} ({low}–{high})"),
+            _ => median,
         }
     }
 
     /// Assesses whether this program's runs meet the requirements of `suite`.
     fn assessment(&self, suite: &Suite) -> Assessment {
         self.result.for_suite(suite).assessment()
-    }
-
-    /// Returns this program's row of the table.
-    fn cells(&self, suites: &[Suite]) -> Vec<String> {
-        let marker = if self.kind == Kind::Own { '→' } else { ' ' };
-        let name = shortened(&self.name, NAME_CHARS_MAX);
-        let mut cells = vec![format!("{marker} {name}")];
-        cells.extend(Metric::MAIN.iter().map(|metric| self.format_cell(metric)));
-        // The table has no room for the range of the bytes.
-        let bytes = self.metric_range(&bytes_per_op()).map(|span| span.median);
-        cells.push(format_metric_or_dash(&bytes_per_op(), bytes));
-        cells.extend(
-            suites
-                .iter()
-                .map(|suite| assessment_mark(&self.result, suite).to_owned()),
-        );
-        cells
     }
 
     /// Explains why this program does not solve `suite`, or returns `None` if it does.
@@ -179,20 +160,19 @@ impl Ranking {
 
     /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
     /// test harness.
-    fn methodology(&self) -> String {
+    fn methodology(&self, has_ranges: bool) -> String {
         let (own_entries, our_entries): (Vec<&Entry>, Vec<&Entry>) = self
             .entries
             .iter()
             .partition(|entry| entry.kind == Kind::Own);
-        match (describe_runs(&own_entries), describe_runs(&our_entries)) {
-            (Some(yours), Some(ours)) if yours != ours => format!("Yours: {yours}\nOurs:  {ours}"),
-            (yours, ours) => yours.or(ours).unwrap_or_default(),
+        match [own_entries, our_entries].map(|entries| describe_runs(&entries, has_ranges)) {
+            [Some(yours), Some(ours)] if yours != ours => format!("Yours: {yours}\nOurs:  {ours}"),
+            [yours, ours] => yours.or(ours).unwrap_or_default(),
         }
     }
 
-    fn needs_connected_note(&self) -> bool {
-        let mut results = self.entries.iter().map(|entry| &entry.result);
-        results.any(SuiteResult::needs_connected_note)
+    fn latencies(&self) -> Latencies {
+        Latencies::of_results(self.entries.iter().map(|entry| &entry.result))
     }
 
     fn suites_with_limits(&self) -> impl Iterator<Item = &Suite> {
@@ -200,16 +180,18 @@ impl Ranking {
     }
 
     /// Returns the table. The program with the most messages per operation comes first.
-    pub fn to_text(&self) -> String {
+    fn table(&self, layout: Layout) -> Table {
+        let latencies = self.latencies();
+        let metrics = [latencies.main_metrics(), vec![bytes_per_op()]].concat();
         let mut header = vec!["  program".to_owned()];
-        header.extend(Metric::MAIN.iter().map(|metric| metric.name().to_owned()));
-        header.push(bytes_per_op().name().to_owned());
+        header.extend(metrics.iter().map(|metric| latencies.heading(metric)));
         header.extend(
             self.suites
                 .iter()
                 .map(|suite| suite.challenge.as_deref().unwrap_or("result").to_owned()),
         );
-        let mut table = Table::new(header);
+        let titles = metrics.iter().map(|metric| latencies.title(metric));
+        let mut table = Table::new(header).with_titles([String::new()].into_iter().chain(titles));
         let mut entries: Vec<&Entry> = self.entries.iter().collect();
         let median_msgs_per_op = |entry: &Entry| {
             let span = entry.metric_range(&Metric::MsgsPerOp);
@@ -217,18 +199,55 @@ impl Ranking {
         };
         entries.sort_by(|a, b| median_msgs_per_op(b).total_cmp(&median_msgs_per_op(a)));
         for entry in entries {
-            table.push(entry.cells(&self.suites));
+            let marker = if entry.kind == Kind::Own { '→' } else { ' ' };
+            let mut cells = vec![format!(
+                "{marker} {}",
+                shortened(&entry.name, layout.name_chars)
+            )];
+            // The table has no room for the range of the bytes.
+            cells.extend(metrics.iter().map(|metric| {
+                entry.format_cell(metric, layout.has_ranges && *metric != bytes_per_op())
+            }));
+            cells.extend(
+                self.suites
+                    .iter()
+                    .map(|suite| assessment_mark(&entry.result, suite).to_owned()),
+            );
+            table.push(cells);
         }
         for suite in self.suites_with_limits() {
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
-            cells.extend(limit_cells(suite));
+            cells.extend(limit_cells(suite, &metrics));
             table.push(cells);
         }
+        table
+    }
+
+    /// Returns the fullest layout that fits on a line. Four latencies are easier to read without their ranges.
+    fn layout(&self) -> Layout {
+        let full = Layout {
+            has_ranges: self.latencies() != Latencies::ReplyAndConnected,
+            name_chars: NAME_CHARS_MAX,
+        };
+        let narrow = |name_chars| Layout {
+            has_ranges: false,
+            name_chars,
+        };
+        [full]
+            .into_iter()
+            .chain((NAME_CHARS_MIN..=NAME_CHARS_MAX).rev().map(narrow))
+            .find(|&layout| self.table(layout).width() <= line_width())
+            .unwrap_or(narrow(NAME_CHARS_MIN))
+    }
+
+    /// Returns the table with its title and its notes.
+    pub fn to_text(&self) -> String {
+        let layout = self.layout();
         let mut text = format!(
             "{}\n{}\n\n{}",
-            self.title(),
-            self.methodology(),
-            table.to_text()
+            wrap_text(&self.title(), ""),
+            self.methodology(layout.has_ranges),
+            self.table(layout).to_text()
         );
         for footnote in self.footnotes() {
             text += &format!("\n{}", wrap_text(&footnote, ""));
@@ -239,9 +258,10 @@ impl Ranking {
     /// Returns the notes to print below the table. Each time one of the user's programs fails a challenge, a note
     /// explains why. Further notes list the caveats about each program's results.
     fn footnotes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        if self.needs_connected_note() {
-            notes.push(CONNECTED_NOTE.to_owned());
+        let mut notes = self.latencies().legend();
+        let mut results = self.entries.iter().map(|entry| &entry.result);
+        if results.any(SuiteResult::has_never_seen_writes) {
+            notes.push(NEVER_NOTE.to_owned());
         }
         for entry in self.entries.iter().filter(|entry| entry.kind == Kind::Own) {
             // A program with a bug fails every challenge for the same reason, so report only the first challenge.
@@ -285,15 +305,18 @@ impl Ranking {
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
     /// per operation. A program without metrics is omitted.
     pub fn to_svg(&self) -> String {
-        let mut frontier = Frontier {
-            points: self.entries.iter().filter_map(Entry::point).collect(),
-            ..chart(self.title(), self.methodology(), &self.suites)
+        let latencies = self.latencies();
+        let point =
+            |entry: &Entry| chart_point(entry.label.clone(), entry.kind, &entry.result, latencies);
+        let frontier = Frontier {
+            points: self.entries.iter().filter_map(point).collect(),
+            ..chart(
+                self.title(),
+                self.methodology(true),
+                &self.suites,
+                latencies,
+            )
         };
-        if self.needs_connected_note() {
-            for panel in &mut frontier.panels {
-                *panel = panel.replace("latency", "connected latency");
-            }
-        }
         frontier.to_svg()
     }
 
@@ -341,12 +364,13 @@ pub(super) fn assessment_mark(result: &SuiteResult, suite: &Suite) -> &'static s
     }
 }
 
-/// Returns a table cell with the limit of each main metric.
-pub(super) fn limit_cells(suite: &Suite) -> [String; 3] {
-    Metric::MAIN.map(|metric| match suite.limits.get(&metric) {
-        Some(&limit) => format_bound(&metric, limit),
-        None => String::new(),
-    })
+/// Returns a table cell with the limit of each metric.
+pub(super) fn limit_cells(suite: &Suite, metrics: &[Metric]) -> Vec<String> {
+    let cell = |metric| Some(format_bound(metric, *suite.limits.get(metric)?));
+    metrics
+        .iter()
+        .map(|metric| cell(metric).unwrap_or_default())
+        .collect()
 }
 
 /// Returns the spread of the main metrics, the bytes and any connected latencies, by name.
@@ -354,6 +378,7 @@ pub(super) fn metrics_to_json(result: &SuiteResult) -> Json {
     let connected: Vec<Metric> = Metric::MAIN
         .iter()
         .filter_map(Metric::connected)
+        .chain([never_seen_count()])
         .filter(|metric| result.worst(metric).is_some())
         .collect();
     Metric::MAIN
@@ -379,49 +404,71 @@ fn metric_range(result: &SuiteResult, metric: &Metric) -> Option<Span> {
     })
 }
 
+/// Returns the latency in each panel of a [`chart`].
+fn panel_metrics(latencies: Latencies) -> Vec<Metric> {
+    let mut metrics = latencies.key_metrics();
+    // The connected latency is the price of fewer messages, so it comes first.
+    metrics.sort_by_key(|metric| !metric.is_connected());
+    metrics
+}
+
 /// Returns the point of a result in a [`chart`], or `None` if the result lacks a metric.
-pub(super) fn chart_point(name: String, kind: Kind, result: &SuiteResult) -> Option<Point> {
-    let [msgs_per_op, median, max] = Metric::MAIN.map(|metric| metric_range(result, &metric));
+pub(super) fn chart_point(
+    name: String,
+    kind: Kind,
+    result: &SuiteResult,
+    latencies: Latencies,
+) -> Option<Point> {
     Some(Point {
         name,
         kind,
         is_correct: result.is_correct(),
-        msgs_per_op: msgs_per_op?,
-        latencies: vec![median?, max?],
+        msgs_per_op: metric_range(result, &Metric::MsgsPerOp)?,
+        latencies: panel_metrics(latencies)
+            .iter()
+            .map(|metric| metric_range(result, metric))
+            .collect::<Option<_>>()?,
     })
 }
 
 /// Returns a chart of latency against messages that has the limits of `suites`, but no points yet.
-pub(super) fn chart(title: String, subtitle: String, suites: &[Suite]) -> Frontier {
+pub(super) fn chart(
+    title: String,
+    subtitle: String,
+    suites: &[Suite],
+    latencies: Latencies,
+) -> Frontier {
+    let metrics = panel_metrics(latencies);
     let limit = |suite: &Suite| {
-        let [msgs_per_op, median, max] =
-            Metric::MAIN.map(|metric| suite.limits.get(&metric).copied());
+        let limit_on = |metric| suite.limits.get(metric).copied();
         Some(Limit {
             name: format!("Fly.io's limit, {}", suite.short_name()),
-            msgs_per_op: msgs_per_op?,
-            latencies: vec![median?, max?],
+            msgs_per_op: limit_on(&Metric::MsgsPerOp)?,
+            latencies: metrics.iter().map(limit_on).collect::<Option<_>>()?,
         })
     };
     Frontier {
         title,
         subtitle,
-        panels: ["median latency (ms)", "maximum latency (ms)"]
-            .map(str::to_owned)
-            .into(),
+        panels: metrics
+            .iter()
+            .map(|metric| format!("{} (ms)", latencies.phrase(metric)))
+            .collect(),
         points: Vec::new(),
         limits: suites.iter().filter_map(limit).collect(),
     }
 }
 
 /// Describes the number of runs and the harness of the entry that has the most runs.
-fn describe_runs(entries: &[&Entry]) -> Option<String> {
+fn describe_runs(entries: &[&Entry], has_ranges: bool) -> Option<String> {
     let result = entries
         .iter()
         .map(|entry| &entry.result)
         .max_by_key(|result| result.runs.len())?;
     let runs = match result.runs.len() {
         1 => "One run".to_owned(),
-        count => format!("Median and range of {}", counted(count, "run")),
+        count if has_ranges => format!("Median and range of {}", counted(count, "run")),
+        count => format!("Median of {}", counted(count, "run")),
     };
     Some(format!("{runs} per program, {}.", result.bench.phrase()))
 }

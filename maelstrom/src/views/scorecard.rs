@@ -11,13 +11,13 @@ use super::add_assessment_notes;
 use super::json::runs_to_json;
 use super::warnings::warning_lines;
 use crate::results::{
-    Assessment, Bench, Metric, Reference, SuiteResult, bytes_per_op, format_bound,
+    Assessment, Bench, Latencies, Metric, Reference, SuiteResult, bytes_per_op, format_bound,
     format_metric_or_dash, is_handler_problem,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
 
-const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, simulated without the delay that each message to a program adds.";
+const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
 /// The scorecard, which has one line per challenge.
 pub struct Scorecard {
@@ -40,24 +40,20 @@ pub(super) struct Attempt {
 }
 
 /// One metric of the user's program, compared with Fly.io's limit and with our reference solution.
-pub(super) struct Comparison {
-    pub metric: Metric,
+struct Comparison {
+    metric: Metric,
     user_value: Option<f64>,
     limit: Option<f64>,
     reference_value: Option<f64>,
 }
 
 impl Comparison {
-    pub(super) fn has_limit(&self) -> bool {
-        self.limit.is_some()
-    }
-
-    /// Returns the metric's name, the user's value, the limit, and the reference value.
-    pub(super) fn cells(&self) -> [String; 4] {
+    /// Returns the metric's name, the value in `result`, the limit, and the reference value.
+    fn cells(&self, result: &SuiteResult) -> [String; 4] {
         let metric = &self.metric;
         [
-            metric.name().to_owned(),
-            format_metric_or_dash(metric, self.user_value),
+            result.latencies().label(metric),
+            result.format(metric, self.user_value),
             self.limit
                 .map(|limit| format_bound(metric, limit))
                 .unwrap_or_default(),
@@ -93,7 +89,7 @@ impl ScorecardLine {
 
     /// Returns a comparison for every metric that either has a limit or is listed in `metrics`. Each comparison uses
     /// the metric's worst value across all runs.
-    pub(super) fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
+    fn comparisons(&self, metrics: &[Metric]) -> Vec<Comparison> {
         let Some(result) = self.result() else {
             return Vec::new();
         };
@@ -105,11 +101,11 @@ impl ScorecardLine {
         let metrics_without_limit = metrics.iter().filter(|metric| !limits.contains_key(metric));
         let comparison = |metric: &Metric| Comparison {
             metric: metric.clone(),
-            user_value: result.worst_shown(metric),
+            user_value: result.worst(metric),
             limit: limits.get(metric).copied(),
             reference_value: reference_result
                 .as_ref()
-                .and_then(|reference| reference.worst_shown(metric)),
+                .and_then(|reference| reference.worst(metric)),
         };
         limits
             .keys()
@@ -133,6 +129,12 @@ impl ScorecardLine {
         if self.has_multiple_nodes() {
             metrics.extend([Metric::MsgsPerOp, bytes_per_op()]);
         }
+        if let Some(latencies @ Latencies::ReplyAndConnected) =
+            self.result().map(SuiteResult::latencies)
+            && self.has_multiple_nodes()
+        {
+            metrics.extend(latencies.key_metrics());
+        }
         if success_rate.is_some_and(|rate| rate < 1.0) {
             metrics.push(Metric::Ok);
         }
@@ -145,7 +147,7 @@ impl ScorecardLine {
         let metrics: Vec<[String; 4]> = self
             .displayed_comparisons()
             .iter()
-            .map(Comparison::cells)
+            .filter_map(|comparison| Some(comparison.cells(self.result()?)))
             .collect();
         std::array::from_fn(|column| {
             let lines: Vec<&str> = metrics.iter().map(|cells| &*cells[column]).collect();

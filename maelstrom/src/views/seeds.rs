@@ -7,13 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_harness::text::{counted, cut_off, rounded};
+use eddy_harness::text::{counted, cut_off};
 use eddy_harness::warning::Weight;
 use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;
 use crate::check::Verdict;
-use crate::results::{Metric, Refusals, RunResult, Spread, SuiteResult};
+use crate::results::{Metric, Refusals, RunResult, Spread, SuiteResult, format_metric_value};
 use crate::run::{LastLine, WHY_REPLAYS_DIFFER, verdict_lines};
 use crate::scheduler::Job;
 use crate::seed::Seed;
@@ -208,9 +208,11 @@ impl Report<'_> {
             return String::new();
         }
         let mut table = Table::new(["metric", "min", "median", "max"]);
-        for (metric, spread) in spreads {
-            let values = [spread.min, spread.median, spread.max].map(|value| rounded(value, 2));
-            table.push([metric.name().to_owned()].into_iter().chain(values));
+        let latencies = self.result.latencies();
+        for metric in latencies.columns(spreads.keys().copied().cloned()) {
+            let Spread { min, median, max } = spreads[&metric];
+            let values = [min, median, max].map(|value| format_metric_value(&metric, value));
+            table.push([latencies.label(&metric)].into_iter().chain(values));
         }
         table.to_text().trim_end().to_owned()
     }

@@ -21,14 +21,14 @@ use super::warnings::warning_lines;
 use super::{add_assessment_notes, command_on};
 use crate::check::Verdict;
 use crate::results::{
-    Bench, CONNECTED_NOTE, Metric, Reference, RunResult, SuiteResult, format_bound,
-    format_metric_or_dash,
+    Bench, Latencies, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, format_bound,
 };
 use crate::spec::{own_program_name, shell_quote};
 use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
-use crate::table::{LINE_WIDTH, Table, wrap_text};
+use crate::table::{Table, line_width, wrap_text};
 
 pub use rows::RowPrinter;
+use rows::estimate_widths;
 
 /// Returns a table for each program, followed by a legend and the overall outcome.
 pub fn to_text(results: &[SuiteResult]) -> String {
@@ -45,13 +45,20 @@ pub fn to_text(results: &[SuiteResult]) -> String {
 fn group_by_program(results: &[SuiteResult]) -> Vec<Vec<&SuiteResult>> {
     let mut groups: Vec<Vec<&SuiteResult>> = Vec::new();
     for result in results {
-        let bin = &result.suite.bin;
-        match groups.iter_mut().find(|group| group[0].suite.bin == *bin) {
+        match groups
+            .iter_mut()
+            .find(|group| share_table(group[0], result))
+        {
             Some(group) => group.push(result),
             None => groups.push(vec![result]),
         }
     }
     groups
+}
+
+/// Returns whether two results are of one program, and their metrics mean the same.
+fn share_table(a: &SuiteResult, b: &SuiteResult) -> bool {
+    a.suite.bin == b.suite.bin && a.latencies().is_set() == b.latencies().is_set()
 }
 
 /// Returns the text that follows the tables: the legend, a note if the machine was overloaded, and the overall outcome.
@@ -86,24 +93,33 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
         return None;
     }
     let (stored, bench) = one_file_result(results)?;
-    let metrics = Metric::MAIN.map(|metric| {
-        let value = format_metric_or_dash(&metric, stored.worst_shown(&metric));
-        format!("{} {value}", metric.name())
-    });
+    let latencies = stored.latencies();
+    let metrics: Vec<String> = [Metric::MsgsPerOp]
+        .iter()
+        .chain(&latencies.essential_metrics())
+        .map(|metric| {
+            format!(
+                "{} {}",
+                latencies.label(metric),
+                stored.format_worst(metric)
+            )
+        })
+        .collect();
     let name = stored.suite.short_name();
     let mut command = command_on(bench, &format!("suite {name}"));
     // `eddy suite` prefers an installed Maelstrom to a simulation.
     if names_harness && bench == Bench::Simulated {
         command += " --bench simulated";
     }
-    Some(format!(
+    let text = format!(
         "That was the hardened solution. The one-file solution is challenges/{bin}/src/simple.rs.\n\
          Stored result for {name}, the worst of {} in simulation: {}.\n\
          Run it: {command} {}",
         counted(stored.runs.len(), "run"),
         metrics.join(", "),
         SIMPLE_STRATEGY_ARGS.join(" ")
-    ))
+    );
+    Some(wrap_text(&text, ""))
 }
 
 /// Returns the stored result of the one-file solution in one of the suites of `results`, and the
@@ -179,20 +195,13 @@ fn traffic_command(result: &SuiteResult) -> Option<String> {
     ))
 }
 
-/// Returns the metrics to show for `group`, which holds the results of one program. Every metric with a target or in a
-/// suite's `show` is shown. So are the `main_count` most important metrics, which come from `Metric::MAIN`. A goal for the
-/// success rate (`Metric::Ok`) is the exception: it gets a column only if the rate is below 1.
-fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
-    let mut metrics = BTreeSet::from_iter(Metric::MAIN.into_iter().take(main_count));
+/// Returns the metrics of `group`, which holds the results of one table, that have a target or are in a suite's `show`.
+/// A goal for the success rate (`Metric::Ok`) is the exception: it counts only if the rate is below 1.
+fn requested_metrics(group: &[&SuiteResult], latencies: Latencies) -> BTreeSet<Metric> {
+    let mut metrics = BTreeSet::new();
     for result in group {
         for metric in metrics_with_targets(result).chain(&result.suite.shown_metrics) {
-            let column = metric.plain();
-            let shares_column = result.shown(&column) == *metric;
-            metrics.insert(if shares_column {
-                column
-            } else {
-                metric.clone()
-            });
+            metrics.insert(result.column_of(metric, latencies));
         }
     }
     let needs_success_rate = |result: &&SuiteResult| {
@@ -205,7 +214,7 @@ fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     } else {
         metrics.remove(&Metric::Ok);
     }
-    metrics.into_iter().collect()
+    metrics
 }
 
 fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
@@ -220,6 +229,7 @@ fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
 
 /// The columns of one program's table.
 struct Columns {
+    latencies: Latencies,
     metrics: Vec<Metric>,
     /// Whether to show the `bench` column, which names the test harness that ran each suite.
     has_bench_column: bool,
@@ -228,35 +238,69 @@ struct Columns {
 }
 
 impl Columns {
-    /// Chooses the columns for one program's table, with as many metrics as fit on a line. `group` contains the results
-    /// of that program, and `all_results` contains the results of all programs.
+    /// Chooses the columns for one program's table, with as many as fit on a line. `group` contains the results of that
+    /// program, and `all_results` contains the results of all programs. Messages and the essential latencies always get a
+    /// column. The flags and any other target that lacks one go into a note.
     fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
-        let with_main_metrics = |count: usize| Columns {
-            metrics: displayed_metrics(group, count),
-            has_bench_column: all_results
-                .iter()
-                .any(|result| result.bench != all_results[0].bench),
-            has_flags_column: group.iter().any(|result| !result.suite.args.is_empty()),
+        let latencies = Latencies::of_results(group.iter().copied());
+        let requested = Vec::from_iter(requested_metrics(group, latencies));
+        let has_flags = group.iter().any(|result| !result.suite.args.is_empty());
+        let columns = |further: &[Metric], shown_latencies: Vec<Metric>, has_flags_column| {
+            let mut metrics = [further, &[Metric::MsgsPerOp], &shown_latencies].concat();
+            metrics.sort();
+            Columns {
+                latencies,
+                metrics: latencies.columns(metrics),
+                has_bench_column: all_results
+                    .iter()
+                    .any(|result| result.bench != all_results[0].bench),
+                has_flags_column,
+            }
         };
-        (1..=Metric::MAIN.len())
-            .rev()
-            .map(with_main_metrics)
-            .find(|columns| columns.table(group).width() <= LINE_WIDTH)
-            .unwrap_or_else(|| with_main_metrics(1))
+        [
+            columns(&requested, latencies.metrics(), has_flags),
+            columns(&requested, latencies.metrics(), false),
+            columns(&requested, latencies.key_metrics(), false),
+            columns(&[], latencies.metrics(), false),
+            columns(&[], latencies.key_metrics(), false),
+        ]
+        .into_iter()
+        .find(|columns| columns.planned_table(group).width() <= line_width())
+        .unwrap_or_else(|| columns(&[], latencies.essential_metrics(), false))
     }
 
-    fn header(&self) -> Vec<&str> {
-        let mut header = vec!["suite"];
+    /// Returns a table without rows.
+    fn empty_table(&self) -> Table {
+        let mut header = vec!["suite".to_owned()];
         if self.has_bench_column {
-            header.push("bench");
+            header.push("bench".to_owned());
         }
-        header.push("verdict");
-        header.extend(self.metrics.iter().map(Metric::name));
-        header.push("");
+        header.push("verdict".to_owned());
+        let mut titles = vec![String::new(); header.len()];
+        titles.extend(
+            self.metrics
+                .iter()
+                .map(|metric| self.latencies.title(metric)),
+        );
+        header.extend(
+            self.metrics
+                .iter()
+                .map(|metric| self.latencies.heading(metric)),
+        );
+        header.push(String::new());
         if self.has_flags_column {
-            header.push("flags");
+            header.push("flags".to_owned());
         }
-        header
+        Table::new(header).with_titles(titles)
+    }
+
+    /// Returns the table as wide as it will be once all its suites have run.
+    fn planned_table(&self, group: &[&SuiteResult]) -> Table {
+        let mut table = self.empty_table().with_widths(estimate_widths(self, group));
+        group
+            .iter()
+            .for_each(|result| table.push(self.cells(result)));
+        table
     }
 
     fn cells(&self, result: &SuiteResult) -> Vec<String> {
@@ -270,17 +314,36 @@ impl Columns {
                 .iter()
                 .map(|metric| metric_cell(result, &result.shown(metric))),
         );
-        cells.extend([
-            result.outcome_label().to_owned(),
-            result.suite.args.join(" "),
-        ]);
+        cells.push(result.outcome_label().to_owned());
+        if self.has_flags_column {
+            cells.push(result.suite.args.join(" "));
+        }
         cells
     }
 
+    /// Adds the row of a result, and a note with whatever has no column.
+    fn add_row(&self, table: &mut Table, result: &SuiteResult) {
+        table.push(self.cells(result));
+        let mut items: Vec<String> = requested_metrics(&[result], self.latencies)
+            .iter()
+            .filter(|metric| !self.metrics.contains(metric) && !result.runs.is_empty())
+            .map(|metric| {
+                let value = metric_cell(result, &result.shown(metric));
+                format!("{} {value}", self.latencies.label(metric))
+            })
+            .collect();
+        if !self.has_flags_column && !result.suite.args.is_empty() {
+            items.insert(0, format!("with {}", result.suite.args.join(" ")));
+        }
+        if !items.is_empty() {
+            table.push_note(&items.join(", "));
+        }
+    }
+
     fn table(&self, results: &[&SuiteResult]) -> Table {
-        let mut table = Table::new(self.header());
+        let mut table = self.empty_table();
         for (index, result) in results.iter().enumerate() {
-            table.push(self.cells(result));
+            self.add_row(&mut table, result);
             match find_same_abort(&results[..index], result) {
                 Some(earlier) => table.push_note(&format!(
                     "Aborted with the same error as {}.",
@@ -331,7 +394,7 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
             ""
         }
     };
-    let mut text = format_metric_or_dash(metric, value);
+    let mut text = result.format(metric, value);
     if let Some(&limit) = suite.limits.get(metric) {
         text += &format!(" {}{}", format_bound(metric, limit), mark(limit));
     }
@@ -421,11 +484,26 @@ fn legend(results: &[SuiteResult]) -> String {
     } else if has_goals(GoalPolicy::Waived) {
         sentences.push("Our own goals do not apply to this program.".to_owned());
     }
-    if results.iter().any(SuiteResult::needs_connected_note) {
-        sentences.push(CONNECTED_NOTE.to_owned());
-    }
     sentences.extend(super::unchecked_recovery_note(results));
-    sentences.join(" ")
+    let mut lines = latency_legend(results);
+    lines.extend((!sentences.is_empty()).then(|| sentences.join(" ")));
+    lines.join("\n")
+}
+
+/// Returns a sentence about each latency in the tables of `results`.
+fn latency_legend(results: &[SuiteResult]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for group in group_by_program(results) {
+        for sentence in Latencies::of_results(group).legend() {
+            if !sentences.contains(&sentence) {
+                sentences.push(sentence);
+            }
+        }
+    }
+    if results.iter().any(SuiteResult::has_never_seen_writes) {
+        sentences.push(NEVER_NOTE.to_owned());
+    }
+    sentences
 }
 
 /// Returns one line that summarizes the outcomes of all suites.
@@ -484,7 +562,8 @@ mod tests {
             with_report_only_goal,
         ];
         expect![[r#"
-            suite         verdict  msgs/op               median ms  max ms                  flags
+                                                         stable ms
+            suite         verdict  msgs/op               median     max                     flags
             broadcast-3d  valid    53.20 ≤ 30 ✗ (1.1 ✗)  254 ≤ 400  488 ≤ 600  NOT SOLVED
                 msgs/op is 53.20, above our goal of 1.1
                 msgs/op is 53.20, above Fly.io's limit of 30
@@ -492,6 +571,7 @@ mod tests {
                 msgs/op is 1.20, above our goal of 1.1
             broadcast-3d  valid    1.37 ≤ 30 (1.1)       254 ≤ 400  488 ≤ 600  solved       --profile frugal
 
+            stable latency: until a value is in every read.
             Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
             simulation.
             1 of 3 solved in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy::internal::{TimerScale, reference_run, reference_seeds};
-use glomers::IntoNode;
+use eddy::internal::are_correct_in_process;
 use glomers::prelude::*;
 
 /// When a [`Replica`] sends its state to its peers.
@@ -119,25 +118,9 @@ impl Node for Replica {
     }
 }
 
-/// Returns whether every default seed of a challenge finds the nodes correct. Stops at the first seed that does not.
-fn is_correct<M: IntoNode + 'static>(
-    challenge: &str,
-    make_node: impl Fn(&Context) -> M + Clone + 'static,
-) -> bool {
-    reference_seeds(challenge).into_iter().all(|seed| {
-        json!(reference_run(
-            challenge,
-            seed,
-            TimerScale::ONE,
-            make_node.clone()
-        ))["correct"]
-            == true
-    })
-}
-
 fn is_replica_correct(challenge: &str, sending: Sending) -> bool {
     let is_counter = challenge == "4";
-    is_correct(challenge, move |_| Replica {
+    are_correct_in_process(challenge, move |_| Replica {
         is_counter,
         sending,
         entries: RefCell::default(),
@@ -188,7 +171,10 @@ fn node_that_never_replicates_fails_3b() {
 fn ids_from_a_counter_or_a_clock_fail_2() {
     use unique_ids::Strategy::{Clock, Count};
     for step in [Count, Clock] {
-        assert!(!is_correct("2", move |cx| step.node(cx)), "{step:?}");
+        assert!(
+            !are_correct_in_process("2", move |cx| step.node(cx)),
+            "{step:?}"
+        );
     }
 }
 
@@ -196,19 +182,25 @@ fn ids_from_a_counter_or_a_clock_fail_2() {
 fn lost_updates_and_stale_reads_of_seq_kv_fail_4() {
     use g_counter::Variant::{CompareAndSet, OneKey};
     for step in [OneKey, CompareAndSet] {
-        assert!(!is_correct("4", move |cx| step.node(cx)), "{step:?}");
+        assert!(
+            !are_correct_in_process("4", move |cx| step.node(cx)),
+            "{step:?}"
+        );
     }
 }
 
 #[test]
 fn separate_logs_fail_5b() {
-    assert!(!is_correct("5b", |cx| kafka::Variant::Memory.node(cx)));
+    assert!(!are_correct_in_process("5b", |cx| kafka::Variant::Memory.node(cx)));
 }
 
 #[test]
 fn missing_replication_fails_6b_and_partial_transactions_fail_6c() {
     use txn_rw_register::Variant::{Local, Writes};
     for (challenge, step) in [("6b", Local), ("6c", Writes)] {
-        assert!(!is_correct(challenge, move |cx| step.node(cx)), "{step:?}");
+        assert!(
+            !are_correct_in_process(challenge, move |cx| step.node(cx)),
+            "{step:?}"
+        );
     }
 }

@@ -462,6 +462,24 @@ fn ranking_under_partitions_shows_the_connected_latency() {
 }
 
 #[test]
+fn rankings_of_challenges_4_to_6_show_both_latencies_in_80_columns() {
+    let dir = create_test_directory();
+    for challenge in ["4", "5c", "6c"] {
+        let text = run_eddy(&dir, &format!("rank {challenge} --svg chart.svg"), 0);
+        let table = text.split("\n\n").nth(1).unwrap();
+        assert!(
+            table.lines().all(|line| line.chars().count() <= 80),
+            "{text}"
+        );
+        for expected in ["reply ms", "connected ms", " never "] {
+            assert!(text.contains(expected), "{text}");
+        }
+        let chart = fs::read_to_string(dir.path().join("chart.svg")).unwrap();
+        assert!(chart.contains("maximum connected latency"));
+    }
+}
+
+#[test]
 fn missing_bytes_have_a_reason() {
     let test = "test 3d --bin maelstrom-broadcast --bench maelstrom";
     let output = run_eddy(&create_test_directory(), test, 0);

@@ -1,7 +1,7 @@
 //! Creates the programs that tests run.
 
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Returns a command that starts Eddy without the user's Maelstrom, and without the variables that select the seeds of
@@ -12,6 +12,16 @@ pub(crate) fn isolated_eddy() -> Command {
         command.env_remove(name);
     }
     command
+}
+
+/// Returns the path of a binary from this Cargo workspace. If the binary has not been built, reports the test as
+/// skipped and returns `None`.
+pub(crate) fn workspace_binary(name: &str) -> Option<PathBuf> {
+    let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
+    if !path.is_file() {
+        eddy_harness::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
+    }
+    Some(path).filter(|path| path.is_file())
 }
 
 /// Writes an executable file atomically, so that `--watch` never sees a part of it.

@@ -7,11 +7,10 @@
 mod browser;
 mod cluster;
 
-use std::path::PathBuf;
-
 use serde_json::{Value as Json, json};
 
 use super::processes::{Eddy, misbehaving_node_path};
+use crate::executable::workspace_binary;
 use crate::executable::write_executable;
 pub use browser::Browser;
 pub use cluster::Cluster;
@@ -259,16 +258,6 @@ fn replay_of_a_stored_run_reports_replies_that_differ() {
         let notes = state["notes"].to_string();
         notes.contains("n1 answers differently this time") && notes.contains("echo_ok")
     });
-}
-
-/// Returns the path of a binary from this Cargo workspace. If the binary has not been built, reports the test as
-/// skipped and returns `None`.
-fn workspace_binary(name: &str) -> Option<PathBuf> {
-    let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
-    if !path.is_file() {
-        eddy_harness::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
-    }
-    Some(path).filter(|path| path.is_file())
 }
 
 /// Starts a browser, and a cluster that runs the named challenge's binary. Returns `None` if the browser or the binary

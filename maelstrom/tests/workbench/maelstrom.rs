@@ -806,7 +806,7 @@ fn printed_command_adds_enough_runs_to_compare_builds() {
         &[
             "result solved misses limits",
             "msgs/op 20.00 32.00",
-            "Ours were simulated in process",
+            "Ours ran in simulation",
         ],
     );
     let comparison = compare();

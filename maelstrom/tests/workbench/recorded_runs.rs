@@ -502,3 +502,23 @@ fn connected_latency_of_a_maelstrom_run_comes_from_its_whole_history() {
     assert_eq!(metrics(0)["connected-max-ms"], metrics(0)["max ms"]);
     assert!(metrics(1)["connected-max-ms"].is_null());
 }
+
+#[test]
+fn logs_and_counters_of_a_maelstrom_run_get_a_connected_latency_or_never() {
+    let stores = Stores::new()
+        .with(KAFKA_ON_0_2_3, "whole/kafka/run")
+        .with(KAFKA_ON_0_2_3, "cut/kafka/run")
+        .with("g-counter-lost-update", "lost/g-counter/run");
+    // Only this file has the results of the final polls.
+    fs::remove_file(stores.path("cut/kafka/run/history.txt")).unwrap();
+    let workload = |run: &str| {
+        let (_, stdout, stderr) = stores.eddy(&format!("analyze {run} --json"));
+        stdout.parse::<Json>().expect(&stderr)["workload"].clone()
+    };
+    assert!(workload("whole/kafka/run")["connected-latencies"]["1"].is_number());
+    assert!(workload("cut/kafka/run")["never-seen-count"].is_null());
+    assert!(workload("lost/g-counter/run")["never-seen-count"].is_number());
+    let (_, stdout, stderr) = stores.eddy("compare whole/kafka/run cut/kafka/run --json");
+    let json: Json = stdout.parse().expect(&stderr);
+    assert!(json["builds"][0]["runs"][0]["metrics"]["connected-max-ms"].is_number());
+}

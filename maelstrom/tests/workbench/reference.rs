@@ -2,50 +2,35 @@
 //! ships with Eddy, so that users have a baseline for their own results. `make reference` regenerates the file.
 
 use std::path::Path;
-use std::rc::Rc;
-use std::time::Duration;
+use std::sync::Mutex;
+use std::thread;
 
 use clap::ValueEnum;
 use eddy::internal::{
-    Reference, ReferenceRun, ScaledReference, TimerScale, broadcast_lesson_chart, reference_run,
-    reference_seeds,
+    Reference, ReferenceRun, ScaledReference, TimerScale, broadcast_lesson_chart, reference_runs,
 };
+use eddy_supervised_host::SupervisedHost;
 use expect_test::expect_file;
-use glomers::{AnyNode, Context, IntoNode};
-use raft::{Disks, MemoryDisk, Options, StartMode};
 
-use crate::executable::isolated_eddy;
+use crate::executable::{isolated_eddy, workspace_binary};
 
 /// One of this repository's programs, and the suites on which it is measured.
 struct Program {
     challenges: &'static [&'static str],
+    bin: &'static str,
     name: String,
     args: Vec<String>,
-    simulate: Box<dyn Fn(u64, TimerScale) -> ReferenceRun>,
 }
 
 impl Program {
-    fn new<M: IntoNode + 'static>(
-        challenges: &'static [&'static str],
-        name: &str,
-        args: &[&str],
-        make_node: impl Fn(&Context, &Disks) -> M + Copy + 'static,
-    ) -> Program {
-        Program {
-            challenges,
-            name: name.to_owned(),
-            args: args.iter().map(|&word| word.to_owned()).collect(),
-            simulate: Box::new(move |seed, scale| {
-                let disks = Rc::new(Disks::new(Duration::ZERO));
-                reference_run(challenges[0], seed, scale, move |cx| make_node(cx, &disks))
-            }),
-        }
+    fn runs(&self, scale: TimerScale) -> impl ExactSizeIterator<Item = ReferenceRun> {
+        let path = workspace_binary(self.bin).expect("the programs are built");
+        reference_runs(self.challenges[0], &path, &self.args, scale)
     }
 
     /// Simulates every seed.
     fn measure(&self, scale: TimerScale) -> Reference {
-        let seeds = reference_seeds(self.challenges[0]).into_iter();
-        self.to_reference(seeds.map(|seed| (self.simulate)(seed, scale)).collect())
+        self.to_reference(self.runs(scale).collect())
     }
 
     fn to_reference(&self, runs: Vec<ReferenceRun>) -> Reference {
@@ -64,50 +49,28 @@ impl Program {
 
 /// Returns one program for each step of a lesson. A lesson builds up a challenge's solution in steps, and `--strategy`
 /// selects a step. The last step is the hardened solution, which is the default and so needs no arguments.
-fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
+fn lesson_steps<S: ValueEnum>(
+    bin: &'static str,
     challenges: &'static [&'static str],
-    make_node: fn(S, &Context) -> M,
 ) -> Vec<Program> {
-    steps_with_disks(challenges, move |strategy, cx, _| make_node(strategy, cx))
-}
-
-/// Like [`lesson_steps`], with disks that survive the restarts of one run.
-fn steps_with_disks<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
-    challenges: &'static [&'static str],
-    make_node: impl Fn(S, &Context, &Disks) -> M + Copy + 'static,
-) -> Vec<Program> {
-    let to_program = |&strategy: &S| {
+    let to_program = |strategy: &S| {
         let value = strategy.to_possible_value().expect("no step is hidden");
         let (name, args) = match value.get_name() {
             "hardened" => (value.get_name_and_aliases().last().unwrap(), vec![]),
-            name => (name, vec!["--strategy", name]),
+            name => (name, vec!["--strategy".to_owned(), name.to_owned()]),
         };
-        Program::new(challenges, name, &args, move |cx, disks| {
-            make_node(strategy, cx, disks)
-        })
+        Program {
+            challenges,
+            bin,
+            name: name.to_owned(),
+            args,
+        }
     };
     S::value_variants().iter().map(to_program).collect()
 }
 
-/// Opens a node's disk, with the start mode of a program that gets no options.
-fn open_disk(disks: &Disks, cx: &Context) -> MemoryDisk {
-    disks
-        .open(cx.id(), &mut cx.rng())
-        .with_start_mode(StartMode::Optimistic)
-}
-
-fn lin_kv_steps(suites: &'static [&'static str]) -> Vec<Program> {
-    steps_with_disks(suites, |step: lin_kv::Strategy, cx, disks| {
-        let options = Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT);
-        step.node(cx, || Ok(open_disk(disks, cx)), options)
-    })
-}
-
-fn list_append_steps(suites: &'static [&'static str]) -> Vec<Program> {
-    steps_with_disks(suites, |step: txn_list_append::Variant, cx, disks| {
-        let options = Options::with_request_timeout(txn_list_append::REQUEST_TIMEOUT);
-        step.node(cx, || Ok(open_disk(disks, cx)), options)
-    })
+fn broadcast_steps(challenges: &'static [&'static str]) -> Vec<Program> {
+    lesson_steps::<broadcast::strategy::Strategy>("broadcast", challenges)
 }
 
 /// Keeps the one-file and the hardened solution.
@@ -116,64 +79,125 @@ fn solutions_only(mut steps: Vec<Program>) -> Vec<Program> {
     steps
 }
 
+fn without(names: &[&str], mut steps: Vec<Program>) -> Vec<Program> {
+    steps.retain(|step| !names.contains(&&*step.name));
+    steps
+}
+
 /// Returns the programs that have reference results. If `eddy rank` supports a challenge, the list includes every step
 /// of that challenge's lesson. For the other multi-node challenges, the list includes only the two solutions.
 fn reference_programs() -> Vec<Program> {
-    // A *profile* is a preset for the broadcast node's batching windows (`Windows`).
-    use broadcast::{Broadcast, Windows};
-    let profile = |name: &str, windows: Windows| {
-        let make_node = move |cx: &Context, _: &Disks| AnyNode::new(Broadcast::new(cx, windows));
-        Program::new(
-            &["3d", "3e"],
-            &format!("rounds, {name}"),
-            &["--profile", name],
-            make_node,
-        )
+    let profile = |name: &str| Program {
+        challenges: &["3d", "3e"],
+        bin: "broadcast",
+        name: format!("rounds, {name}"),
+        args: vec!["--profile".to_owned(), name.to_owned()],
     };
-    // Without faults, these steps cost the same as `simple` or `failover`, and would only crowd the chart.
-    let mut broadcast_steps = lesson_steps(&["3d", "3e"], broadcast::strategy::Strategy::node);
-    broadcast_steps
-        .retain(|step| !["incarnations", "heartbeats", "successor"].contains(&&*step.name));
-    // Omit the `read-write` step. It is incorrect, and it is too slow to simulate at the challenges' request rate.
-    let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::strategy::Strategy::node);
-    kafka_steps.retain(|step| step.name != "read-write");
-    // Without faults, these steps replicate in the same way as `failover`.
-    kafka_steps
-        .retain(|step| !["synchronous", "isr", "takeover", "incarnations"].contains(&&*step.name));
+    let registers = |suites| lesson_steps::<txn_rw_register::Variant>("txn-rw-register", suites);
+    let g_set = |suites| lesson_steps::<g_set::Strategy>("g-set", suites);
+    let lin_kv = |suites| lesson_steps::<lin_kv::Strategy>("lin-kv", suites);
+    let lists = |suites| lesson_steps::<txn_list_append::Variant>("txn-list-append", suites);
     // Only the hardened solution has a disk, so the others can lose writes when nodes are killed.
-    let mut durable_steps = lin_kv_steps(&["lin-kv-kill"]);
+    let mut durable_steps = lin_kv(&["lin-kv-kill"]);
     durable_steps.retain(|step| step.args.is_empty());
-    let lists = [
-        solutions_only(lesson_steps(&["2"], unique_ids::strategy::Strategy::node)),
-        solutions_only(lesson_steps(&["3b"], broadcast::strategy::Strategy::node)),
-        lesson_steps(&["3c"], broadcast::strategy::Strategy::node),
-        broadcast_steps,
-        vec![
-            profile("frugal", Windows::frugal()),
-            profile("swift", Windows::swift()),
-        ],
-        lesson_steps(
-            &["broadcast-partition"],
-            broadcast::strategy::Strategy::node,
-        ),
-        solutions_only(lesson_steps(
-            &["broadcast-pause"],
-            broadcast::strategy::Strategy::node,
+    let programs = [
+        solutions_only(lesson_steps::<unique_ids::strategy::Strategy>(
+            "unique-ids",
+            &["2"],
         )),
-        lesson_steps(&["4"], g_counter::strategy::Strategy::node),
-        kafka_steps,
-        solutions_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
-        lesson_steps(&["6c"], txn_rw_register::Variant::node),
-        lesson_steps(&["g-set"], g_set::Strategy::node),
-        lesson_steps(&["g-set-partition"], g_set::Strategy::node),
-        lesson_steps(&["pn-counter"], pn_counter::Strategy::node),
-        lin_kv_steps(&["lin-kv"]),
-        lin_kv_steps(&["lin-kv-partition"]),
+        solutions_only(broadcast_steps(&["3b"])),
+        broadcast_steps(&["3c"]),
+        // Without faults, these steps cost the same as `simple` or `failover`, and would only crowd the chart.
+        without(
+            &["incarnations", "heartbeats", "successor"],
+            broadcast_steps(&["3d", "3e"]),
+        ),
+        vec![profile("frugal"), profile("swift")],
+        broadcast_steps(&["broadcast-partition"]),
+        solutions_only(broadcast_steps(&["broadcast-pause"])),
+        lesson_steps::<g_counter::strategy::Strategy>("g-counter", &["4"]),
+        // `read-write` is incorrect, and too slow to simulate at the challenges' request rate. Without faults, the
+        // others replicate in the same way as `failover`.
+        without(
+            &[
+                "read-write",
+                "synchronous",
+                "isr",
+                "takeover",
+                "incarnations",
+            ],
+            lesson_steps::<kafka::strategy::Strategy>("kafka", &["5b", "5c"]),
+        ),
+        solutions_only(registers(&["6b"])),
+        registers(&["6c"]),
+        g_set(&["g-set"]),
+        g_set(&["g-set-partition"]),
+        lesson_steps::<pn_counter::Strategy>("pn-counter", &["pn-counter"]),
+        lin_kv(&["lin-kv"]),
+        lin_kv(&["lin-kv-partition"]),
         durable_steps,
-        list_append_steps(&["txn-list-append"]),
-        solutions_only(list_append_steps(&["txn-list-append-partition"])),
+        lists(&["txn-list-append"]),
+        solutions_only(lists(&["txn-list-append-partition"])),
     ];
-    lists.into_iter().flatten().collect()
+    programs.into_iter().flatten().collect()
+}
+
+fn stored_references() -> Vec<Reference> {
+    serde_json::from_str(include_str!("../../reference.json")).unwrap()
+}
+
+fn can_simulate(bin: &str) -> bool {
+    if SupervisedHost::check_available().is_err() {
+        eddy_harness::skip::skipped("ptrace on Linux");
+        return false;
+    }
+    workspace_binary(bin).is_some()
+}
+
+/// Like `items.iter().map(work)`, on all cores.
+fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    let mut results = Vec::from_iter(items.iter().map(|_| None));
+    let queue = Mutex::new(items.iter().zip(&mut results));
+    let next = || queue.lock().unwrap().next();
+    thread::scope(|threads| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            threads.spawn(|| {
+                while let Some((item, result)) = next() {
+                    *result = Some(work(item));
+                }
+            });
+        }
+    });
+    results.into_iter().flatten().collect()
+}
+
+#[test]
+#[ignore = "needs ptrace"]
+fn our_program_as_yours_equals_its_own_column() {
+    for (challenge, bin) in [("3d", "broadcast"), ("4", "g-counter")] {
+        if !can_simulate(bin) {
+            return;
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let output = isolated_eddy()
+            .args(["test", challenge, "--seeds", "1", "--bin"])
+            .arg(workspace_binary(bin).unwrap())
+            .current_dir(directory.path())
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let mut rows = 0;
+        for line in text.lines() {
+            let words: Vec<&str> = line.split_whitespace().collect();
+            if let ["msgs/op" | "bytes/op", yours, .., ours]
+            | ["median" | "max", "ms", yours, .., ours] = words[..]
+            {
+                assert_eq!(yours, ours, "run `make reference`:\n{text}");
+                rows += 1;
+            }
+        }
+        assert!(rows >= 4, "{text}");
+    }
 }
 
 /// The challenges with many operations or large messages. Simulating all of their steps would make `make verify` too
@@ -192,13 +216,15 @@ const LARGE_CHALLENGES: [&str; 7] = [
 #[test]
 #[ignore = "regenerates stored results"]
 fn first_seed_matches_the_reference_results_for_release() {
-    let expected: Vec<Reference> =
-        serde_json::from_str(include_str!("../../reference.json")).unwrap();
+    if !can_simulate("broadcast") {
+        return;
+    }
+    let expected = stored_references();
     let programs = reference_programs();
     assert_eq!(expected.len(), programs.len(), "run `make reference`");
     for (program, mut expected) in programs.iter().zip(expected) {
-        let seeds = reference_seeds(program.challenges[0]);
-        assert_eq!(expected.runs.len(), seeds.len());
+        let runs = program.runs(TimerScale::ONE);
+        assert_eq!(expected.runs.len(), runs.len());
         expected.runs.truncate(1);
         let is_final_solution = expected.is_hardened_solution();
         if LARGE_CHALLENGES.contains(&program.challenges[0])
@@ -209,7 +235,7 @@ fn first_seed_matches_the_reference_results_for_release() {
             assert_eq!(program.to_reference(expected.runs.clone()), expected);
             continue;
         }
-        let measured = program.to_reference(vec![(program.simulate)(seeds[0], TimerScale::ONE)]);
+        let measured = program.to_reference(runs.take(1).collect());
         assert_eq!(measured, expected, "run `make reference`");
     }
 }
@@ -217,9 +243,9 @@ fn first_seed_matches_the_reference_results_for_release() {
 #[test]
 #[ignore = "simulates every seed; `make reference` runs it"]
 fn all_seeds_match_the_reference_results_on_demand() {
-    let to_json_line =
-        |program: &Program| serde_json::to_string(&program.measure(TimerScale::ONE)).unwrap();
-    let lines: Vec<String> = reference_programs().iter().map(to_json_line).collect();
+    let lines = map_in_parallel(&reference_programs(), |program| {
+        serde_json::to_string(&program.measure(TimerScale::ONE)).unwrap()
+    });
     expect_file!["../../reference.json"].assert_eq(&format!("[\n{}\n]\n", lines.join(",\n")));
 }
 
@@ -261,17 +287,20 @@ fn assert_lesson_chart(points: &[ScaledReference]) {
 #[test]
 #[ignore = "simulates every factor; `make frontier` runs it"]
 fn all_factors_match_the_curves_on_demand() {
-    let steps = lesson_steps(&["3d", "3e"], broadcast::strategy::Strategy::node);
-    let mut points = Vec::new();
+    let steps = broadcast_steps(&["3d", "3e"]);
+    let mut settings = Vec::new();
     for (name, percents) in CURVES {
         let step = steps.iter().find(|step| step.name == name).unwrap();
-        for scale in percents.iter().copied().map(TimerScale::percent) {
-            points.push(ScaledReference {
-                factor: scale.factor(),
-                reference: step.measure(scale),
-            });
-        }
+        settings.extend(
+            percents
+                .iter()
+                .map(|&percent| (step, TimerScale::percent(percent))),
+        );
     }
+    let points = map_in_parallel(&settings, |&(step, scale)| ScaledReference {
+        factor: scale.factor(),
+        reference: step.measure(scale),
+    });
     let lines: Vec<String> = points
         .iter()
         .map(|point| serde_json::to_string(point).unwrap())
@@ -282,8 +311,7 @@ fn all_factors_match_the_curves_on_demand() {
 
 #[test]
 fn curves_agree_with_the_reference_results_and_the_lesson() {
-    let references: Vec<Reference> =
-        serde_json::from_str(include_str!("../../reference.json")).unwrap();
+    let references = stored_references();
     let points = ScaledReference::all();
     let current = points
         .iter()

@@ -115,7 +115,7 @@ fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
     for text in [
         "That takes about 1 min for 2 runs.",
         "one-file echo: solved hardened echo: solved",
-        "on Maelstrom one file hardened",
+        "on Maelstrom one file reply ms hardened reply ms",
         "1 1 node 0.25 3 3 0.25 3 3 solved",
         "Both solutions solved echo.",
     ] {
@@ -262,7 +262,7 @@ fn exit_code_reflects_missed_goals_and_problems_with_maelstrom() {
     let (code, text) = run_eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
-        text.contains("ok-fraction is 0.5 (1)") && text.contains("counts only in simulation"),
+        text.contains("ok-fraction 0.5 (1)") && text.contains("counts only in simulation"),
         "{text}"
     );
     // In a user's own suite, a missed goal is a failure.

@@ -1,45 +1,91 @@
 //! Formats results as Markdown.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 
 use super::root;
 use super::sources::{MAELSTROM, SIMULATED, SuiteResult};
 use crate::suites::Suite;
 
-/// The targets that the tables show: the key in `suites.toml`, and its label.
-const TARGETS: [(&str, &str); 6] = [
-    ("msgs_per_op", "msgs/op"),
-    ("median", "ms median"),
-    ("p99", "ms p99"),
-    ("max", "ms max"),
-    ("connected-median-ms", "ms median"),
-    ("connected-max-ms", "ms max"),
-];
-
-fn targets(targets: &BTreeMap<String, f64>) -> String {
-    let shown: Vec<String> = TARGETS
-        .iter()
-        .filter_map(|(key, label)| Some(format!("{} {label}", targets.get(*key)?)))
-        .collect();
-    shown.join(", ")
-}
-
-/// Returns a table without the columns that are empty in every row.
-fn table<const N: usize>(header: [&str; N], rows: Vec<[String; N]>) -> String {
-    let columns: Vec<usize> = (0..N)
-        .filter(|&column| rows.iter().any(|row| !row[column].is_empty()))
-        .collect();
-    let line = |cells: [&str; N]| {
-        let cells: Vec<&str> = columns.iter().map(|&column| cells[column]).collect();
-        format!("| {} |\n", cells.join(" | "))
-    };
-    let mut text = format!("{}|{}\n", line(header), "---|".repeat(columns.len()));
-    for row in &rows {
-        text += &line(row.each_ref().map(String::as_str));
+fn table(header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> String {
+    let mut text = format!(
+        "| {} |\n|{}\n",
+        header.join(" | "),
+        "---|".repeat(header.len())
+    );
+    for row in rows {
+        text += &format!("| {} |\n", row.join(" | "));
     }
     text
 }
+
+/// A column of a table: its heading, and the name of its metric.
+type Column = (&'static str, &'static str);
+
+const MESSAGES: Column = ("msgs/op", "msgs/op");
+const REPLY_MEDIAN: Column = ("reply median ms", "median ms");
+const REPLY_MAX: Column = ("reply max ms", "max ms");
+const STABLE_MEDIAN: Column = ("stable median ms", "median ms");
+const STABLE_MAX: Column = ("stable max ms", "max ms");
+const CONNECTED_MEDIAN: Column = ("connected median ms", "connected-median-ms");
+const CONNECTED_MAX: Column = ("connected max ms", "connected-max-ms");
+
+/// The columns of every test but broadcast's.
+const ALL_LATENCIES: [Column; 5] = [
+    MESSAGES,
+    REPLY_MEDIAN,
+    REPLY_MAX,
+    CONNECTED_MEDIAN,
+    CONNECTED_MAX,
+];
+
+/// A result that somebody else has published in the README of a repository on GitHub.
+struct Published {
+    suite: &'static str,
+    repository: &'static str,
+    design: &'static str,
+    /// The first cells of the suite's table.
+    cells: &'static [&'static str],
+}
+
+const PUBLISHED: [Published; 6] = [
+    Published {
+        suite: "broadcast-3d",
+        repository: "gAbelli/fly-distributed-systems-challenges",
+        design: "a star",
+        cells: &["about 12", "under 270", "under 390"],
+    },
+    Published {
+        suite: "broadcast-3d",
+        repository: "dstdfx/dist-sys",
+        design: "one hop, with a backup",
+        cells: &["14.7", "78", "102"],
+    },
+    Published {
+        suite: "broadcast-3d",
+        repository: "teivah/gossip-glomers",
+        design: "a star",
+        cells: &["23.38", "181", "207"],
+    },
+    Published {
+        suite: "broadcast-3e",
+        repository: "teivah/gossip-glomers",
+        design: "batches every 500 ms",
+        cells: &["1.92", "764", "1087"],
+    },
+    Published {
+        suite: "kafka-5c",
+        repository: "dstdfx/dist-sys",
+        design: "one key of `lin-kv` per log",
+        cells: &["5.25"],
+    },
+    Published {
+        suite: "kafka-5c",
+        repository: "teivah/gossip-glomers",
+        design: "the same, with an owner for each log",
+        cells: &["6.88"],
+    },
+];
 
 fn one_file_path(challenge: &str) -> String {
     format!("challenges/{challenge}/src/simple.rs")
@@ -80,14 +126,10 @@ impl Row {
         &self.suites[0]
     }
 
-    /// Returns the lowest of Fly.io's limits for each metric.
-    fn limits(&self) -> BTreeMap<String, f64> {
-        let mut limits = BTreeMap::new();
-        for (metric, &limit) in self.suites.iter().flat_map(|suite| &suite.fly) {
-            let lowest = limits.entry(metric.clone()).or_insert(limit);
-            *lowest = limit.min(*lowest);
-        }
-        limits
+    fn find<'a>(rows: &'a [Row], suite: &str, is_one_file: bool) -> Option<&'a Row> {
+        rows.iter().find(|row| {
+            row.is_one_file == is_one_file && row.suites.iter().any(|other| other.name == suite)
+        })
     }
 
     fn names(&self) -> String {
@@ -101,57 +143,37 @@ impl Row {
 
     fn solution(&self) -> String {
         match &self.suite().args {
-            _ if self.is_one_file => "one file".to_owned(),
-            Some(args) => format!("hardened, `{args}`"),
-            None => "hardened".to_owned(),
+            _ if self.is_one_file => "our one-file solution".to_owned(),
+            Some(args) => format!("our hardened solution, `{args}`"),
+            None => "our hardened solution".to_owned(),
         }
     }
 
-    fn has_partitions(&self) -> bool {
-        self.suite().options.contains("--nemesis partition")
+    fn has_faults(&self) -> bool {
+        self.suite().options.contains("--nemesis")
     }
 
-    fn msgs_per_op(&self) -> String {
-        format!("{:.2}", self.result.metric("msgs/op"))
-    }
-
-    /// Returns whether the latencies are those of a set under faults.
-    fn has_connected_latencies(&self) -> bool {
-        self.suite().options.contains("--nemesis") && self.result.has_metric("stable-count")
-    }
-
-    /// Returns the median, the 99th percentile and the maximum. A result that lacks them gets dashes.
-    fn latencies(&self, decimals: usize) -> [String; 3] {
-        let names = if self.has_connected_latencies() {
-            [
-                "connected-median-ms",
-                "connected-p99-ms",
-                "connected-max-ms",
-            ]
-        } else {
-            ["median ms", "99th ms", "max ms"]
+    /// Formats the worst value of a metric as Eddy does. A set has no reply latency, and its plain one is stable.
+    fn cell(&self, (heading, name): Column) -> String {
+        let suite = &self.suite().name;
+        assert!(self.result.met, "{suite} is not solved");
+        assert!(
+            !self.has_faults() || self.result.run_count() > 1,
+            "{suite} has faults, but one run"
+        );
+        let is_set = self.result.has_metric("stable-count");
+        if !self.result.has_metric(name) || (is_set && heading.starts_with("reply")) {
+            return String::new();
+        }
+        let value = self.result.metric(name);
+        let decimals = match value {
+            0.0 => 0,
+            ..0.1 => 3,
+            _ if name == MESSAGES.1 || value < 1.0 => 2,
+            ..10.0 if value.fract() != 0.0 => 1,
+            _ => 0,
         };
-        names.map(|name| {
-            if self.result.has_metric(name) {
-                format!("{:.decimals$}", self.result.metric(name))
-            } else {
-                "–".to_owned()
-            }
-        })
-    }
-
-    /// Returns the targets that the run had to meet and whether it did, or nothing if it had none.
-    fn outcome(&self, enforced: &BTreeMap<String, f64>) -> String {
-        // `met` covers only the row's first suite, and 3e allows fewer messages than 3d.
-        let is_met = self.result.met
-            && enforced
-                .get("msgs_per_op")
-                .is_none_or(|&limit| self.result.metric("msgs/op") <= limit);
-        match targets(enforced) {
-            text if text.is_empty() => text,
-            text if is_met => format!("solved: {text}"),
-            text => format!("**missed**: {text}"),
-        }
+        format!("{value:.decimals$}")
     }
 }
 
@@ -169,25 +191,25 @@ pub fn first_command() -> String {
         text.trim_end().to_owned() + "\n"
     };
     let row_of = |suite: &str, is_one_file: bool| {
-        rows.iter()
-            .find(|row| row.suite().name == suite && row.is_one_file == is_one_file)
+        Row::find(&rows, suite, is_one_file)
             .unwrap_or_else(|| panic!("{suite} has no result: run scripts/measure-suites"))
     };
     let results = |label: &str, suite: &str| {
-        let solutions = [true, false].map(|is_one_file| row_of(suite, is_one_file));
-        assert!(solutions.iter().all(|row| row.result.met), "{suite}");
-        let cells = solutions.map(|row| {
-            let [median, _, max] = row.latencies(0);
-            [row.msgs_per_op(), median, max]
+        let cells = [true, false].map(|is_one_file| {
+            [MESSAGES, CONNECTED_MEDIAN, CONNECTED_MAX]
+                .map(|column| row_of(suite, is_one_file).cell(column))
         });
         line(label, cells, "solved")
     };
     let headings = ["msgs/op", "median", "max"].map(str::to_owned);
-    let limits = &row_of("broadcast-3d", false).suite().fly;
-    let limits = ["msgs_per_op", "median", "max"].map(|name| format!("≤ {}", limits[name]));
+    let limits = limit_cells(row_of("broadcast-3d", false).suite());
+    let title = "connected ms";
     [
         "```text\n",
-        &format!("{:<30}{:<28}hardened\n", "in simulation", "one file"),
+        &format!(
+            "{:<30}one file{title:>16}    hardened{title:>16}\n",
+            "in simulation"
+        ),
         &line("test", [headings.clone(), headings], "result"),
         "...\n",
         &results("3d  25 nodes, 100 ms per hop", "broadcast-3d"),
@@ -200,110 +222,90 @@ pub fn first_command() -> String {
     .concat()
 }
 
-/// Returns the table of the simulated runs of Fly.io's challenges, followed by their release.
-pub fn challenges() -> String {
-    let header = [
-        "suite",
-        "solution",
-        "seeds",
-        "msgs/op",
-        "median ms",
-        "max ms",
-        "Fly.io's limit",
-    ];
-    let cells = |row: &Row| {
-        let [median, _, max] = row.latencies(1);
-        [
-            row.names(),
-            row.solution(),
-            row.result.run_count().to_string(),
-            row.msgs_per_op(),
-            median,
-            max,
-            row.outcome(&row.limits()),
-        ]
-    };
-    let mut rows = Row::all_in(SIMULATED);
-    rows.retain(|row| row.suite().challenge.is_some());
-    let table = table(header, rows.iter().map(cells).collect());
-    format!("{table}\n{}", origins(&rows))
+fn limit_cells(suite: &Suite) -> [String; 3] {
+    ["msgs_per_op", "median", "max"].map(|name| format!("≤ {}", suite.fly[name]))
 }
 
-/// Returns the header of a table of single runs.
-fn run_header(target: &str) -> [&str; 7] {
-    [
-        "suite",
-        "solution",
-        "msgs/op",
-        "median ms",
-        "p99 ms",
-        "max ms",
-        target,
-    ]
+fn header(labels: &[&'static str], columns: &[Column]) -> Vec<&'static str> {
+    let headings = columns.iter().map(|(heading, _)| *heading);
+    labels.iter().copied().chain(headings).collect()
 }
 
-/// Returns the table of the simulated runs of the suites that are not Fly.io's challenges.
-pub fn simulated() -> String {
-    let cells = |row: &Row| {
-        let [median, p99, max] = row.latencies(1);
-        let goal = if row.is_one_file {
-            String::new()
-        } else {
-            row.outcome(&row.suite().ours)
-        };
-        let msgs_per_op = row.msgs_per_op();
-        [
-            row.names(),
-            row.solution(),
-            msgs_per_op,
-            median,
-            p99,
-            max,
-            goal,
-        ]
-    };
-    let mut rows = Row::all_in(SIMULATED);
-    rows.retain(|row| row.suite().challenge.is_none());
-    table(run_header("our goal"), rows.iter().map(cells).collect())
-}
-
-/// Returns the table of the runs on Maelstrom, followed by their releases.
-///
-/// Maelstrom's partitions differ in every run, so two runs with partitions cannot be compared. Such a test shows only
-/// the hardened solution, and no latency other than the connected one.
-pub fn maelstrom() -> String {
+/// Returns the table of one challenge on Maelstrom. Each of `suites` has Fly.io's limits, our solutions and the published
+/// results.
+fn on_maelstrom(suites: &[&str], columns: &[Column]) -> String {
     let all_rows = Row::all_in(MAELSTROM);
-    let (unlisted, listed): (Vec<_>, Vec<_>) = all_rows
-        .iter()
-        .partition(|row| row.is_one_file && row.has_partitions());
-    let cells = |row: &Row| {
-        let [median, p99, max] = if row.has_partitions() && !row.has_connected_latencies() {
-            ["–"; 3].map(str::to_owned)
-        } else {
-            row.latencies(1)
-        };
-        let msgs_per_op = row.msgs_per_op();
-        let limit = row.outcome(&row.limits());
-        [
-            row.names(),
-            row.solution(),
-            msgs_per_op,
-            median,
-            p99,
-            max,
-            limit,
-        ]
+    let mut lines = Vec::new();
+    let mut add_line = |label: String, cells: &mut dyn Iterator<Item = String>| {
+        let mut line = Vec::from_iter([label].into_iter().chain(cells));
+        line.resize(1 + columns.len(), String::new());
+        lines.push(line);
     };
-    let table = table(
-        run_header("Fly.io's limit"),
-        listed.into_iter().map(cells).collect(),
-    );
-    let unlisted: Vec<String> = unlisted.into_iter().map(Row::names).collect();
-    format!(
-        "{table}\nThe one-file solutions are also valid in {}.\n\n{}",
-        unlisted.join(", "),
-        origins(&all_rows),
-    )
+    for &name in suites {
+        let hardened = Row::find(&all_rows, name, false)
+            .unwrap_or_else(|| panic!("{name} has no result: run scripts/measure-maelstrom"));
+        let suite = hardened.suite();
+        if let Some(part) = suite.challenge.as_ref().filter(|_| !suite.fly.is_empty()) {
+            let label = format!("**Fly.io's limit for {part}**");
+            add_line(label, &mut limit_cells(suite).into_iter());
+        }
+        for row in Row::find(&all_rows, name, true)
+            .into_iter()
+            .chain([hardened])
+        {
+            add_line(
+                row.solution(),
+                &mut columns.iter().map(|&column| row.cell(column)),
+            );
+        }
+        for result in PUBLISHED.iter().filter(|result| result.suite == name) {
+            let Published {
+                repository, design, ..
+            } = result;
+            let (author, _) = repository.split_once('/').unwrap();
+            let label = format!("[{author}](https://github.com/{repository}): {design}");
+            add_line(label, &mut result.cells.iter().map(|&cell| cell.to_owned()));
+        }
+    }
+    table(&header(&["program"], columns), lines)
+}
+
+/// Returns the table of a challenge on Maelstrom, or `None` if there is none for `challenge`.
+pub fn maelstrom(challenge: &str) -> Option<String> {
+    Some(match challenge {
+        "broadcast" => on_maelstrom(
+            &["broadcast-3d", "broadcast-swift", "broadcast-3e"],
+            &[MESSAGES, STABLE_MEDIAN, STABLE_MAX],
+        ),
+        "g-counter" => on_maelstrom(&["g-counter-4"], &ALL_LATENCIES),
+        "kafka" => on_maelstrom(&["kafka-5c"], &ALL_LATENCIES),
+        "txn-rw-register" => on_maelstrom(&["txn-rw-register-6c"], &ALL_LATENCIES),
+        _ => return None,
+    })
+}
+
+/// Says when the runs on Maelstrom were measured.
+pub fn maelstrom_origins() -> String {
+    origins(&Row::all_in(MAELSTROM))
+}
+
+/// Returns the table of the simulated runs, with both solutions in each cell, followed by their release.
+pub fn simulated() -> String {
+    let rows = Row::all_in(SIMULATED);
+    let line = |hardened: &Row| {
+        let one_file = Row::find(&rows, &hardened.suite().name, true).unwrap();
+        let cell = |&column: &Column| match [one_file, hardened].map(|row| row.cell(column)) {
+            [first, _] if first.is_empty() => first,
+            both => both.join(" / "),
+        };
+        [hardened.names(), hardened.result.run_count().to_string()]
+            .into_iter()
+            .chain(ALL_LATENCIES.iter().map(cell))
+            .collect()
+    };
+    let lines = rows.iter().filter(|row| !row.is_one_file).map(line);
+    let table = table(&header(&["suite", "seeds"], &ALL_LATENCIES), lines);
+    format!("{table}\n{}", origins(&rows))
 }
 
 /// Says which releases were measured, and when.

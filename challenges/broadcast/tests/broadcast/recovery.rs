@@ -1,4 +1,4 @@
-//! Tests that the cluster recovers from outages within the time bounds that `docs/performance.md` states.
+//! Tests that the cluster recovers from outages within the time bounds that `docs/recovery.md` states.
 
 use broadcast::{Broadcast, Windows};
 use eddy_harness::simulation::{Load, Simulation};

@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `docs/performance.md` documents the time bounds.
+//! Tests recovery from outages. `docs/recovery.md` documents the time bounds.
 
 use dissemination::Windows;
 use eddy_harness::simulation::{Load, Simulation};

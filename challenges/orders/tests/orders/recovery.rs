@@ -1,4 +1,4 @@
-//! Tests recovery from disk loss and from outages, such as crashes and partitions. `docs/performance.md` states the bounds on
+//! Tests recovery from disk loss and from outages, such as crashes and partitions. `docs/recovery.md` states the bounds on
 //! recovery time.
 
 use eddy_harness::nemesis::{Fault, Kill, Target};

@@ -1,4 +1,4 @@
-//! Tests that the cluster recovers from outages within the time bounds that `docs/performance.md` documents.
+//! Tests that the cluster recovers from outages within the time bounds that `docs/recovery.md` documents.
 
 use dissemination::Windows;
 use eddy_harness::simulation::{Load, Outage, Simulation, for_seeds, ms, secs};

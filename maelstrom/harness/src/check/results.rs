@@ -211,6 +211,10 @@ impl Results {
     /// anomaly](Analysis::proves_anomaly) from the partial history, and `unknown` otherwise.
     pub fn interrupt(&mut self, at: Duration) {
         self.interrupted_at = Some(at);
+        // The writes may still have been in flight.
+        if let Staleness::NeverSeen(_) = self.staleness {
+            self.staleness = Staleness::Unknown;
+        }
     }
 
     /// Like [`interrupt`](Results::interrupt), for a run that aborted. `reason`, such as the report of a crash, precedes

@@ -5,7 +5,7 @@ mod tests;
 
 pub use eddy_checkers::check::staleness::*;
 
-use crate::history::History;
+use crate::history::{History, Kind};
 use crate::trace::{Route, connectivity};
 use crate::workload::{Settings, Workload};
 
@@ -14,6 +14,12 @@ pub fn measure_on(history: &History, workload: &dyn Workload, settings: &Setting
     let Some(data) = workload.stale_data() else {
         return Staleness::Unknown;
     };
+    let lacks_results = history
+        .clients()
+        .any(|entry| entry.kind == Kind::Ok && workload.lacks_result(entry));
+    if lacks_results {
+        return Staleness::Unknown;
+    }
     let route = match data {
         Data::Counter | Data::Logs => Route::Store,
         Data::Registers => Route::Links,

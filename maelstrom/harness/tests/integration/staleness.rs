@@ -237,7 +237,7 @@ proptest! {
             key_limit,
             reply_limit,
         };
-        let pauses = has_pauses.then(|| Pause::minority().every(ms(500)));
+        let pauses = has_pauses.then(|| Pause::one().every(ms(500)));
         let run = run(&workload, behavior, seed, pauses);
         prop_assert!(run.connected_latency(1.0) <= behavior.delay);
     }

@@ -9,6 +9,7 @@ use crate::report::modules::{self, Module};
 use crate::report::page::badge;
 use crate::results::{Metric, format_metric_value};
 use crate::spec::SuiteTag;
+use crate::stored::LatencyColumn;
 
 /// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
@@ -22,6 +23,7 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
     if runs.is_empty() {
         return html! { p { "There are no runs yet." } };
     }
+    let columns = LatencyColumn::all_of(runs.iter().map(|run| &run.stored));
     html! {
         p.controls {
             input #filter type="search" placeholder="test, label, program, workload, verdict, option …"
@@ -35,22 +37,20 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
                 thead { tr {
                     th { span.unseen { "compare" } } th { "run" } th { "who" } th { "test" } th { "outcome" }
                     th.n { "operations" } th.n { "ok %" }
-                    @for metric in Metric::MAIN { th.n { (metric.name()) } }
+                    th.n { "msgs/op" } @for column in &columns { th.n { (column.label()) } }
                 } }
-                tbody { @for run in runs { (render_row(run)) } }
+                tbody { @for run in runs { (render_row(run, &columns)) } }
             }
         }
         (modules::render_scripts("list.js", &MODULES))
     }
 }
 
-fn render_row(run: &ListedRun) -> Markup {
+fn render_row(run: &ListedRun, columns: &[LatencyColumn]) -> Markup {
     let stored = &run.stored;
-    let format_metric = |metric: &Metric| {
-        stored
-            .metric(metric)
-            .map(|value| format_metric_value(metric, value))
-    };
+    let msgs_per_op = stored
+        .metric(&Metric::MsgsPerOp)
+        .map(|value| format_metric_value(&Metric::MsgsPerOp, value));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);
     html! {
@@ -71,8 +71,9 @@ fn render_row(run: &ListedRun) -> Markup {
             }
             td.n data-name="operations" { @if let Some(count) = stored.operations { (count) } }
             td.n data-name="ok %" { (ok_percent.unwrap_or_default()) }
-            @for metric in &Metric::MAIN {
-                td.n data-name=(metric.name()) { (format_metric(metric).unwrap_or_default()) }
+            td.n data-name="msgs/op" { (msgs_per_op.unwrap_or_default()) }
+            @for column in columns {
+                td.n data-name=(column.label()) { (column.cell(stored).unwrap_or_default()) }
             }
         }
     }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use eddy_harness::store::RunRecord;
 
-use crate::results::{Bench, MachineLoad, Metric, low_rate};
+use crate::results::{Bench, MachineLoad, Metric, NEVER, format_metric_or_dash, low_rate};
 use crate::session::Files;
 use crate::spec::{SuiteTag, displayed_options, shell_quote};
 use crate::stored::{Measurement, Status, is_same_run, store_of, test_options};
@@ -203,8 +203,18 @@ impl Build {
     pub(super) fn values(&self, metric: &Metric) -> Vec<f64> {
         self.sample
             .iter()
+            .filter(|_| !self.is_never(metric))
             .filter_map(|run| run.value(metric))
             .collect()
+    }
+
+    pub(super) fn has_never_seen_writes(&self) -> bool {
+        self.sample.iter().any(Measurement::has_never_seen_writes)
+    }
+
+    /// Returns whether `metric` is not a number, because a write of some run never became visible.
+    pub(super) fn is_never(&self, metric: &Metric) -> bool {
+        metric.is_connected() && self.has_never_seen_writes()
     }
 
     /// Returns the values for a table or a plot, which leave out the lucky runs of a build that mostly fails.
@@ -250,6 +260,15 @@ impl Build {
         runs.iter()
             .filter_map(|run| run.value(metric))
             .reduce(worse)
+    }
+
+    /// Formats the [worst](Build::worst) value of a metric.
+    pub fn format_worst(&self, metric: &Metric, seeds: &[u64]) -> String {
+        if self.is_never(metric) {
+            NEVER.to_owned()
+        } else {
+            format_metric_or_dash(metric, self.worst(metric, seeds))
+        }
     }
 
     /// Returns the highest load, if the machine was overloaded in any run.

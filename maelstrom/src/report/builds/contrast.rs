@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::ADVISED_RUNS;
 use super::build::Build;
 use super::statistics::{Interval, mean, variance};
-use crate::results::{Bench, Metric};
+use crate::results::{Bench, Latencies, Latency, Metric};
 
 /// A difference by this factor is *large*. The factor is a convention, and has no error rate. It replaces the interval
 /// if the runs [agree](runs_agree), and limits how much of a difference is blamed on the machine.
@@ -61,12 +61,15 @@ pub(super) enum Doubt {
 pub(super) struct Contrast<'a> {
     pub baseline: &'a Build,
     pub build: &'a Build,
+    pub latencies: Latencies,
 }
 
 /// How one metric has changed. All amounts are in the metric's unit.
 #[derive(Clone, Debug)]
 pub(super) struct Change {
     pub metric: Metric,
+    /// The latency of which the metric is a quantile, if the test has two that a sentence must tell apart.
+    pub latency: Option<Latency>,
     pub baseline: f64,
     pub difference: f64,
     /// The uncertainty of the difference, or `None` if a build has only one run.
@@ -136,6 +139,10 @@ impl<'a> Contrast<'a> {
         };
         Some(Change {
             metric: metric.clone(),
+            latency: self
+                .latencies
+                .latency_of(metric)
+                .filter(|_| self.latencies == Latencies::ReplyAndConnected),
             baseline: mean_before,
             difference: mean_after - mean_before,
             interval,

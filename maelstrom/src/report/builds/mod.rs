@@ -21,7 +21,7 @@ use eddy_harness::store::RunRecord;
 use self::build::{Build, conditions_of};
 use self::contrast::Contrast;
 use super::same_workload::{Input, require_one_workload};
-use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
+use crate::results::{Bench, Latencies, Metric, SuiteResult, bytes_per_op};
 use crate::spec::SuiteTag;
 use crate::stored::{Measurement, Subject, finished_runs};
 use crate::suite::Suite;
@@ -218,31 +218,27 @@ impl BuildComparison {
         self.builds[1..].iter().map(|build| Contrast {
             baseline: self.baseline(),
             build,
+            latencies: self.latencies(),
         })
     }
 
-    /// Returns the messages and the two latencies. Under faults, those of a set are the connected latencies.
-    fn main_metrics(&self) -> [Metric; 3] {
-        let connected = Metric::MAIN.map(|metric| metric.connected().unwrap_or(metric));
-        let mut runs = self.builds.iter().flat_map(|build| &build.runs);
-        // Saved results have no options, so only their numbers show that there were faults.
-        let has_faults = |run: &Measurement| {
-            run.has_faults()
-                || connected
-                    .iter()
-                    .any(|metric| run.value(metric) != run.value(&metric.plain()))
-        };
-        if runs.any(|run| run.has_connected_latency() && has_faults(run)) {
-            connected
-        } else {
-            Metric::MAIN
+    /// Returns the latencies by which the builds are compared. A set falls back on the stable latency if no run has the
+    /// connected one.
+    fn latencies(&self) -> Latencies {
+        let runs = || self.builds.iter().flat_map(|build| &build.runs);
+        match runs().map(Measurement::latencies).max().unwrap_or_default() {
+            Latencies::Connected if !runs().any(Measurement::has_connected_latency) => {
+                Latencies::Stable
+            }
+            latencies => latencies,
         }
     }
 
-    /// Returns the metrics that Fly.io compares, the bytes, and any others for which the test has a target.
+    /// Returns the messages, the bytes, the latencies, and any other metrics for which the test has a target.
     fn metrics(&self) -> Vec<Metric> {
-        let [messages, median, max] = self.main_metrics();
-        let mut metrics = vec![messages, bytes_per_op(), median, max, Metric::Ok];
+        let mut metrics = vec![Metric::MsgsPerOp, bytes_per_op()];
+        metrics.extend(self.latencies().metrics());
+        metrics.push(Metric::Ok);
         for metric in self.suites().flat_map(Suite::targeted_metrics) {
             if !metrics.contains(metric) {
                 metrics.push(metric.clone());
@@ -251,7 +247,7 @@ impl BuildComparison {
         metrics.retain(|metric| {
             self.builds
                 .iter()
-                .any(|build| !build.values(metric).is_empty())
+                .any(|build| !build.values(metric).is_empty() || build.is_never(metric))
         });
         metrics
     }

@@ -11,7 +11,7 @@ use super::contrast::{Change, Contrast, LARGE_FACTOR, Trend};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
 use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
-use crate::results::{Bench, CONNECTED_NOTE, Metric, format_metric_value};
+use crate::results::{Bench, Metric, NEVER, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -131,8 +131,13 @@ impl BuildComparison {
                 Metric::MsgsPerOp if value > 0.0 && value < 0.5 => format!("{value:.4}"),
                 _ => format_metric_value(&metric, value),
             };
-            add_row(metric.name(), slice::from_ref(&metric), &|build| {
-                spread(build.shown_values(&metric), format)
+            let label = self.latencies().label(&metric);
+            add_row(&label, slice::from_ref(&metric), &|build| {
+                if build.is_never(&metric) {
+                    NEVER.to_owned()
+                } else {
+                    spread(build.shown_values(&metric), format)
+                }
             });
         }
         table
@@ -140,10 +145,7 @@ impl BuildComparison {
 
     fn legend(&self) -> String {
         let mut legend = "Mean (range) of the runs that passed.".to_owned();
-        let metrics = self.main_metrics();
-        if metrics.iter().any(Metric::is_connected) {
-            legend += &format!(" {CONNECTED_NOTE}");
-        }
+        let metrics = self.latencies().main_metrics();
         let changes: Vec<Change> = self
             .contrasts()
             .flat_map(|contrast| contrast.changes(&metrics))
@@ -167,7 +169,9 @@ impl BuildComparison {
                 );
             }
         }
-        legend
+        [vec![legend], self.latencies().legend()]
+            .concat()
+            .join("\n")
     }
 }
 

@@ -1,6 +1,7 @@
 //! Plots every run of the compared builds beside Fly.io's limits and our solutions, with one strip plot per metric.
 //! Horizontal positions are percentages, so a plot fits any screen without scaling its text.
 
+use eddy_harness::text::capitalized;
 use maud::{Markup, html};
 
 use super::BuildComparison;
@@ -38,22 +39,19 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
         .filter(|tag| !tag.has_custom_options)
         .map_or_else(Vec::new, |tag| Reference::solutions(&tag.suite, usize::MAX));
     let plot = |metric: Metric, title: &str| render_plot(comparison, &solutions, &metric, title);
-    let [_, median, max] = comparison.main_metrics();
-    let latency = if max.is_connected() {
-        "connected latency"
-    } else {
-        "latency"
-    };
+    let latencies = comparison.latencies();
     html! {
         div.strips {
             (plot(Metric::MsgsPerOp, "Messages per operation"))
             (plot(bytes_per_op(), "Bytes per operation"))
-            (plot(median, &format!("Median {latency} (ms)")))
-            (plot(max, &format!("Maximum {latency} (ms)")))
+            @for metric in latencies.metrics() {
+                @let phrase = latencies.phrase(&metric);
+                (plot(metric, &format!("{} (ms)", capitalized(&phrase))))
+            }
         }
         p.quiet {
             "Each dot is a run, and further left is better."
-            @if !solutions.is_empty() { " Our solutions were simulated in process, so their latencies include no time for I/O." }
+            @if !solutions.is_empty() { " Our solutions ran in simulation." }
         }
     }
 }

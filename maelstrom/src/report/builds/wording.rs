@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use eddy_harness::text::{counted, list, rounded};
+use eddy_harness::text::{capitalized, counted, list, rounded};
 
 use super::build::Build;
 use super::contrast::{Change, Contrast, Doubt, Trend, is_latency, ratio};
@@ -30,6 +30,12 @@ impl Contrast<'_> {
             sentences.push(sentence);
         }
         for build in self.builds() {
+            if build.has_never_seen_writes() {
+                sentences.push(format!(
+                    "some writes of {} never became visible",
+                    build.name()
+                ));
+            }
             let Some(problem) = build.problem() else {
                 continue;
             };
@@ -40,9 +46,10 @@ impl Contrast<'_> {
                 sentences.push(sentence);
             }
         }
-        for sentence in &mut sentences {
-            sentence[..1].make_ascii_uppercase();
-        }
+        let sentences: Vec<String> = sentences
+            .iter()
+            .map(|sentence| capitalized(sentence))
+            .collect();
         sentences.join(". ") + "."
     }
 
@@ -190,6 +197,7 @@ fn describe(changes: &[Change]) -> String {
     let is_one_latency_phrase = |a: &Change, b: &Change| {
         a.metric.plain() == Metric::Median
             && b.metric.plain() == Metric::Max
+            && a.latency == b.latency
             && a.direction() == b.direction()
     };
     list(
@@ -197,8 +205,9 @@ fn describe(changes: &[Change]) -> String {
             .chunk_by(is_one_latency_phrase)
             .map(|group| match group {
                 [median, max] => format!(
-                    "{} latency (median {}, maximum {})",
+                    "{} {} (median {}, maximum {})",
                     median.direction(),
+                    median.latency_noun(),
                     median.measured(),
                     max.measured()
                 ),
@@ -208,11 +217,18 @@ fn describe(changes: &[Change]) -> String {
 }
 
 impl Change {
-    fn noun(&self) -> &str {
+    fn noun(&self) -> String {
         match self.metric.plain() {
-            Metric::Median => "median latency",
-            Metric::Max => "maximum latency",
-            _ => self.metric.name(),
+            Metric::Median => format!("median {}", self.latency_noun()),
+            Metric::Max => format!("maximum {}", self.latency_noun()),
+            _ => self.metric.name().to_owned(),
+        }
+    }
+
+    fn latency_noun(&self) -> String {
+        match self.latency {
+            Some(latency) => format!("{} latency", latency.name()),
+            None => "latency".to_owned(),
         }
     }
 

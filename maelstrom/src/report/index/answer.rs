@@ -1,17 +1,16 @@
 //! Renders the top of a run's index page: which tests the run belongs to, whether they are solved, and the metrics that
 //! decide this.
 
-use std::collections::BTreeSet;
-
 use eddy_harness::ending::Ending;
 use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};
+use eddy_harness::text::capitalized;
 use maud::{Markup, html};
 
 use crate::check::Results;
 use crate::report::page;
 use crate::results::{
-    Bench, CONNECTED_NOTE, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult,
-    format_bound, format_metric_or_dash, is_fatal_to_all_runs, section_for,
+    Bench, MachineLoad, Metrics, NEVER_NOTE, Reference, RunResult, SuiteResult, format_bound,
+    is_fatal_to_all_runs, section_for,
 };
 use crate::spec::SuiteTag;
 use crate::stored::is_anomaly_missed;
@@ -177,46 +176,31 @@ fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
         .chain(solutions.iter().map(|(name, _)| *name))
         .collect();
     let mut table = Table::new(header.clone()).with_numeric_columns(1..header.len());
-    let main_metrics = if result.needs_connected_note() {
-        Metric::MAIN.map(|metric| result.shown(&metric))
-    } else {
-        Metric::MAIN
-    };
-    let shown_metrics: BTreeSet<&Metric> = targets
-        .iter()
-        .flat_map(|(_, targets)| targets.keys())
-        .chain(&main_metrics)
-        .collect();
-    for metric in shown_metrics {
+    let latencies = result.latencies();
+    let targeted = suite.targeted_metrics().into_iter().cloned();
+    for metric in &latencies.columns(latencies.main_metrics().into_iter().chain(targeted)) {
         let value = metrics.values.get(metric).copied();
         let is_missed = value
             .zip(suite.target(metric))
             .is_some_and(|(value, target)| !metric.is_within(value, target));
         let mut cells = vec![
-            html! { (metric.name()) },
-            html! { b.missed[is_missed] { (format_metric_or_dash(metric, value)) @if is_missed { " ✗" } } },
+            html! { (latencies.label(metric)) },
+            html! { b.missed[is_missed] { (result.format(metric, value)) @if is_missed { " ✗" } } },
         ];
         cells.extend(targets.iter().map(|(_, targets)| {
             html! { @if let Some(&target) = targets.get(metric) { (format_bound(metric, target)) } }
         }));
         cells.extend(solutions.iter().map(|(_, solution)| {
-            html! { (format_metric_or_dash(metric, solution.worst(metric))) }
+            html! { (solution.format_worst(metric)) }
         }));
         table.push(cells);
     }
-    let has_stable_latency = metrics
-        .values
-        .contains_key(&Metric::Workload("stable-count".to_owned()));
     html! {
         (table.to_html())
         p.quiet {
-            @if has_stable_latency {
-                "The times show how long a value takes to reach every node."
-                @if result.needs_connected_note() { " " (CONNECTED_NOTE) }
-            } @else {
-                "The times are the latencies of successful requests."
-            }
-            @if !solutions.is_empty() { " Our results are those of the worst simulated run." }
+            @for sentence in latencies.legend() { (capitalized(&sentence)) " " }
+            @if result.has_never_seen_writes() { (capitalized(NEVER_NOTE)) " " }
+            @if !solutions.is_empty() { "Our results are those of the worst simulated run." }
         }
     }
 }

@@ -4,9 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{Columns, add_notes, metric_cell};
-use crate::results::{Metric, SuiteResult};
-use crate::table::Table;
+use super::{Columns, add_notes, share_table};
+use crate::results::SuiteResult;
 
 /// The number of characters reserved for a value. This fits values such as `1.05` and `1490`. A longer value shifts the
 /// rest of its row.
@@ -49,42 +48,36 @@ impl RowPrinter {
     /// Formats the next row, and any notes that appear below it. The first row for each program is preceded by a
     /// header.
     fn format_next_row(&self, result: &SuiteResult) -> String {
-        let is_same_program = |other: &&SuiteResult| other.suite.bin == result.suite.bin;
+        let planned = &self.planned_suites[self.printed_count];
+        let is_same_program = |other: &&SuiteResult| share_table(other, planned);
         let program_suites: Vec<&SuiteResult> =
             self.planned_suites.iter().filter(is_same_program).collect();
         let columns = Columns::fit_to_line(&program_suites, &self.planned_suites);
-        let mut table =
-            Table::new(columns.header()).with_widths(estimate_widths(&columns, &program_suites));
-        table.push(columns.cells(result));
-        // If the fraction of successful operations is below 1 and has no column of its own, show it in a note.
-        let ok_fraction = result.worst(&Metric::Ok);
-        if ok_fraction.is_some_and(|fraction| fraction < 1.0)
-            && !columns.metrics.contains(&Metric::Ok)
-        {
-            let name = Metric::Ok.name();
-            let value = metric_cell(result, &Metric::Ok);
-            table.push_note(&format!("{name} is {value}"));
-        }
+        let mut table = columns
+            .empty_table()
+            .with_widths(estimate_widths(&columns, &program_suites));
+        let header_height = table.to_text().lines().count();
+        columns.add_row(&mut table, result);
         add_notes(&mut table, result);
         let text = table.to_text();
         match self.planned_suites[..self.printed_count].last() {
             None => text,
             Some(previous) if !is_same_program(&previous) => format!("\n{text}"),
             // This program's header has already been printed, so skip it.
-            Some(_) => text.split_inclusive('\n').skip(1).collect(),
+            Some(_) => text.split_inclusive('\n').skip(header_height).collect(),
         }
     }
 }
 
 /// Estimates the width of each column before the values are known.
-fn estimate_widths(columns: &Columns, program_suites: &[&SuiteResult]) -> Vec<usize> {
+pub(super) fn estimate_widths(columns: &Columns, program_suites: &[&SuiteResult]) -> Vec<usize> {
     let mut widths = Vec::new();
     for result in program_suites {
         let cells = columns.cells(result);
         widths.resize(cells.len(), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
             // A dash stands for a value that is not known yet. Leave enough room to replace the dash with the value.
-            let padding = if cell.starts_with('–') {
+            let padding = if cell.starts_with('–') && result.runs.is_empty() {
                 VALUE_CHARS - 1
             } else {
                 0
@@ -114,16 +107,18 @@ mod tests {
         let mut rows = RowPrinter::new(results.iter().map(empty_result).collect());
         // Row 2 arrives early and must wait for row 1. Row 0 arrives twice, and the duplicate is ignored.
         let parts = [0, 2, 1, 0].map(|row_index| rows.add_result(row_index, &results[row_index]));
-        assert_eq!(parts[0].lines().count(), 2);
+        assert_eq!(parts[0].lines().count(), 3);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));
         expect![[r#"
-            suite         verdict  msgs/op           median ms    max ms               flags
+                                                     stable ms
+            suite         verdict  msgs/op           median       max                  flags
             broadcast-3a  valid    0.00 (0)          –            –            solved
             broadcast-3e  valid    0.44 ≤ 20 (0.45)  755 ≤ 1000   1490 ≤ 2000  solved  --profile frugal
 
-            suite  verdict  msgs/op  median ms  max ms
-            echo   valid    –        –          –       MISSED GOAL
-                ok-fraction is 0.5 (1 ✗)
+                                     reply ms
+            suite  verdict  msgs/op  median  max
+            echo   valid    –        –       –     MISSED GOAL
+                ok-fraction 0.5 (1 ✗)
                 the fraction of successful operations is 0.5, below our goal of 1
         "#]]
         .assert_eq(&parts.concat());

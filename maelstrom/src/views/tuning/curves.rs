@@ -6,7 +6,7 @@ use eddy_inspect::drawing::frontier::{Curve, Kind};
 use serde::Serialize;
 
 use super::TuningReport;
-use crate::results::{Metric, Reference, ScaledReference, SuiteResult};
+use crate::results::{Latencies, Metric, Reference, ScaledReference, SuiteResult};
 use crate::suite::Suite;
 use crate::tuning::Trial;
 use crate::views::ranking::{chart, chart_point};
@@ -103,7 +103,14 @@ impl TuningReport<'_> {
             points: self
                 .tuning
                 .measured_trials()
-                .filter_map(|trial| chart_point(trial.setting.label(), Kind::Own, &trial.result))
+                .filter_map(|trial| {
+                    chart_point(
+                        trial.setting.label(),
+                        Kind::Own,
+                        &trial.result,
+                        self.latencies(),
+                    )
+                })
                 .collect(),
         }];
         let mut subtitle = format!("Yours ran {}.", self.job.bench.phrase());
@@ -117,7 +124,10 @@ impl TuningReport<'_> {
             ));
             subtitle += " Ours ran in simulation, with its timers scaled.";
         }
-        Some(chart(self.title(), subtitle, self.suites).to_svg_with_curves(&curves))
+        Some(
+            chart(self.title(), subtitle, self.suites, self.latencies())
+                .to_svg_with_curves(&curves),
+        )
     }
 
     fn one_file_points(&self) -> Vec<ScaledReference> {
@@ -139,7 +149,8 @@ fn our_curve(name: &str, kind: Kind, points: &[ScaledReference], suite: &Suite) 
         } else {
             String::new()
         };
-        chart_point(label, kind, &point.reference.to_result(suite, usize::MAX))
+        let result = point.reference.to_result(suite, usize::MAX);
+        chart_point(label, kind, &result, result.latencies())
     };
     Curve {
         name: name.to_owned(),
@@ -164,5 +175,11 @@ pub fn broadcast_lesson_chart(points: &[ScaledReference]) -> String {
     });
     let title = "Four designs, with shorter and longer timers";
     let subtitle = "Median and range of three simulated runs of 3d. ×1 is the program as written.";
-    chart(title.to_owned(), subtitle.to_owned(), &suites).to_svg_with_curves(&curves)
+    chart(
+        title.to_owned(),
+        subtitle.to_owned(),
+        &suites,
+        Latencies::Stable,
+    )
+    .to_svg_with_curves(&curves)
 }

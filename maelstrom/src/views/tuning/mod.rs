@@ -13,10 +13,10 @@ use serde_json::{Value as Json, json};
 
 use super::describe_conditions;
 use super::ranking::{assessment_mark, limit_cells, metrics_to_json, title};
-use crate::results::{Metric, SuiteResult, bytes_per_op, format_metric_or_dash};
+use crate::results::{Latencies, Metric, SuiteResult, bytes_per_op};
 use crate::scheduler::Job;
 use crate::suite::Suite;
-use crate::table::{Table, align_columns, wrap_text};
+use crate::table::{Table, align_columns, line_width, wrap_text};
 use crate::tuning::{Answer, Setting, Status, Trial, Tuning, has_trade_off};
 pub use curves::broadcast_lesson_chart;
 
@@ -138,10 +138,15 @@ impl TuningReport<'_> {
             .map_or("timers", |parameter| &parameter.name)
     }
 
+    fn latencies(&self) -> Latencies {
+        Latencies::of_results(self.tuning.trials.iter().map(|trial| &trial.result))
+    }
+
     fn table(&self) -> Table {
-        let metrics = [&Metric::MAIN[..], &[bytes_per_op()]].concat();
+        let latencies = self.latencies();
+        let metrics = [latencies.main_metrics(), vec![bytes_per_op()]].concat();
         let mut header = vec![format!("  {}", shortened(self.subject(), LABEL_CHARS_MAX))];
-        header.extend(metrics.iter().map(|metric| metric.name().to_owned()));
+        header.extend(metrics.iter().map(|metric| latencies.heading(metric)));
         header.push("worst of".to_owned());
         let numeric_columns = 1..header.len();
         header.extend(
@@ -149,7 +154,10 @@ impl TuningReport<'_> {
                 .iter()
                 .map(|suite| suite.challenge.as_deref().unwrap_or("solved").to_owned()),
         );
-        let mut table = Table::new(header).with_numeric_columns(numeric_columns);
+        let titles = metrics.iter().map(|metric| latencies.title(metric));
+        let mut table = Table::new(header)
+            .with_numeric_columns(numeric_columns)
+            .with_titles([String::new()].into_iter().chain(titles));
         for trial in &self.tuning.trials {
             table.push(self.row(trial, &metrics));
             if matches!(trial.status(), Status::Failed | Status::Inconclusive)
@@ -160,7 +168,10 @@ impl TuningReport<'_> {
         }
         for suite in self.suites.iter().filter(|suite| has_trade_off(suite)) {
             let label = format!("  {}'s limit", suite.short_name());
-            table.push([label].into_iter().chain(limit_cells(suite)));
+            table.push([label].into_iter().chain(limit_cells(suite, &metrics)));
+        }
+        if table.width() > line_width() {
+            table = table.tight();
         }
         table
     }
@@ -179,11 +190,7 @@ impl TuningReport<'_> {
             return cells;
         }
         let result = &trial.result;
-        cells.extend(
-            metrics
-                .iter()
-                .map(|metric| format_metric_or_dash(metric, result.worst(metric))),
-        );
+        cells.extend(metrics.iter().map(|metric| result.format_worst(metric)));
         cells.push(counted(result.runs.len(), "run"));
         cells.extend(
             self.suites

@@ -2,7 +2,7 @@
 //!
 //! Both solutions run the parts of a challenge, such as 3d, and the harder suites that one file can
 //! pass. This is the first output that a user sees, so the result of a challenge fits on
-//! one screen unless something has failed. Everything else is in [`details`].
+//! a screen of 80 by 24 from its title on, unless something has failed. Everything else is in [`details`].
 
 mod table;
 #[cfg(test)]
@@ -11,15 +11,15 @@ mod trade_off;
 
 use std::path::Path;
 
+use eddy_harness::screen::wrap;
 use eddy_harness::text::{counted, list};
 use eddy_harness::warning::WarningKind;
 
-use super::{featured_suite_index, run_count, traffic_command};
+use super::{featured_suite_index, latency_legend, run_count, traffic_command};
 use crate::results::{Bench, Metric, RunResult, SuiteResult, SuiteStatus};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
 use crate::suite::Suite;
-use crate::table::{line_width, wrap_text};
 use crate::views::warnings::warning_lines;
 use crate::views::{describe_conditions, slowest_values, unchecked_recovery_note};
 
@@ -54,22 +54,6 @@ impl<'a> Row<'a> {
 
     fn has_faults(&self) -> bool {
         !self.job.spec.config.faults().is_empty()
-    }
-
-    /// Returns whether the latency is the time until a value is in every read.
-    fn has_stable_latency(&self) -> bool {
-        !self.job.spec.workload.sets().is_empty()
-    }
-
-    /// Returns the metric in the column of `metric`. Under faults, a stable latency would only measure their length.
-    fn shown(&self, metric: &Metric) -> Metric {
-        let has_target = self.job.suite.targeted_metrics().contains(metric);
-        match metric.connected() {
-            Some(connected) if self.has_stable_latency() && self.has_faults() && !has_target => {
-                connected
-            }
-            _ => metric.clone(),
-        }
     }
 
     fn is_part(&self) -> bool {
@@ -107,8 +91,8 @@ fn solution_name(result: &SuiteResult) -> &'static str {
     }
 }
 
-/// Returns a legend, a table for each program and the outcome. `results` are those of `jobs`.
-pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
+/// Returns a legend, a table for each program and the outcome, in `width` columns. `results` are those of `jobs`.
+pub fn to_text(jobs: &[Job], results: &[SuiteResult], width: usize) -> String {
     let rows = Row::all(jobs, results);
     let mut programs: Vec<&str> = Vec::new();
     for row in &rows {
@@ -124,9 +108,12 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
             .filter(|row| row.job.suite.bin == program)
             .collect();
         let title = format!("{program}: {}", program_rows[0].job.spec.workload.summary());
-        let (table, shown_metrics) = table::fit_to_line(&program_rows, line_width());
-        sections.push(format!("{}\n{}", wrap_text(&title, ""), table.to_text()));
+        let (table, shown_metrics) = table::fit_to_line(&program_rows, width);
+        sections.push(format!("{}\n{}", wrap(&title, width), table.to_text()));
         metrics.extend(shown_metrics);
+    }
+    if let Some(last) = sections.last_mut() {
+        *last += &paragraph([table::footnotes(&rows)], width);
     }
     let explanations = [
         Some(
@@ -136,18 +123,19 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
         metrics
             .contains(&Metric::Ok)
             .then(|| "ok %: the share of requests that succeeded.".to_owned()),
-        latency_legend(&rows, &metrics),
+        metrics
+            .iter()
+            .any(|metric| metric.plain().connected().is_some())
+            .then(|| latency_legend(results).join("\n")),
         workload_metrics_legend(&rows),
-        small_print(&rows, results),
+        Some(small_print(&rows, results)),
         first_remark(jobs, results),
         SuiteResult::overload_caveat(results),
     ];
     // The legend comes first, so that a screen of 24 lines ends up with the table and the conclusion.
-    sections.insert(0, paragraph(explanations));
-    sections.push(paragraph([
-        Some(outcome(&rows, results)),
-        trade_off::describe(&rows),
-    ]));
+    sections.insert(0, paragraph(explanations, width));
+    let conclusion = [Some(outcome(&rows, results)), trade_off::describe(&rows)];
+    sections.push(paragraph(conclusion, width));
     sections.join("\n").trim_end().to_owned()
 }
 
@@ -155,40 +143,19 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
 fn format_percent(fraction: f64) -> String {
     // The fraction has the precision of an `f32`, so 0.9 may be slightly less.
     let per_mille = (fraction * 1000.0 + 1e-4).floor();
-    format!("{:.1}", per_mille / 10.0)
+    if per_mille == 1000.0 {
+        "100".to_owned()
+    } else {
+        format!("{:.1}", per_mille / 10.0)
+    }
 }
 
-fn paragraph(lines: impl IntoIterator<Item = Option<String>>) -> String {
+fn paragraph(lines: impl IntoIterator<Item = Option<String>>, width: usize) -> String {
     lines
         .into_iter()
         .flatten()
-        .map(|line| wrap_text(&line, "") + "\n")
+        .map(|line| wrap(&line, width) + "\n")
         .collect()
-}
-
-fn latency_legend(rows: &[Row<'_>], metrics: &[Metric]) -> Option<String> {
-    if !metrics.contains(&Metric::Median) {
-        return None;
-    }
-    let names = if metrics.contains(&Metric::Max) {
-        "median, max"
-    } else {
-        "median"
-    };
-    let meaning = if rows.iter().all(Row::has_stable_latency) {
-        "ms until a value is in every read"
-    } else if rows.iter().any(Row::has_stable_latency) {
-        "ms until a request succeeds, or for a set until a value is in every read"
-    } else {
-        "ms until a request succeeds"
-    };
-    let has_stopped_clock = |row: &Row<'_>| row.has_stable_latency() && row.has_faults();
-    let condition = if rows.iter().any(has_stopped_clock) {
-        ", while the nodes are connected"
-    } else {
-        ""
-    };
-    Some(format!("{names}: {meaning}{condition}."))
 }
 
 fn shows_workload_metrics(suite: &Suite) -> bool {
@@ -210,7 +177,7 @@ fn workload_metrics_legend(rows: &[Row<'_>]) -> Option<String> {
 }
 
 /// Says what a reader must know before comparing two numbers.
-fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
+fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> String {
     let mut sentences: Vec<String> = rows
         .iter()
         .filter(|row| row.is_part())
@@ -238,14 +205,11 @@ fn small_print(rows: &[Row<'_>], results: &[SuiteResult]) -> Option<String> {
     if let Some(runs) = run_count(results) {
         sentences.push(format!("Each number is the worst of {runs}."));
     }
-    if rows
-        .iter()
-        .any(|row| row.one_file.is_some() && !row.is_comparable())
-    {
-        sentences.push("Faults differ between runs, so don't compare their costs.".to_owned());
-    }
     sentences.extend(unchecked_recovery_note(results));
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    sentences.push(
+        "Times are in ms. -v (with make, ARGS=-v) shows our own goals and more metrics.".to_owned(),
+    );
+    sentences.join(" ")
 }
 
 /// Returns the first note on a solved suite, and counts the others. The table has only the notes on
@@ -369,17 +333,9 @@ pub fn links(results: &[SuiteResult], json: &Path, is_verbose: bool) -> String {
         .chain(results)
         .flat_map(|result| &result.runs)
         .find_map(RunResult::report_path);
-    let more = if is_verbose {
-        traffic_command(featured)
-    } else {
-        Some("add -v (with make, ARGS=-v) for our own goals and more metrics".to_owned())
-    };
+    let more = traffic_command(featured).filter(|_| is_verbose);
     let reading = if results.iter().all(|result| result.suite.bin == suite.bin) {
-        format!(
-            "challenges/{}/src/simple.rs and {}",
-            suite.bin,
-            suite.lesson()
-        )
+        format!("{} and src/simple.rs beside it", suite.lesson())
     } else {
         "challenges/README.md".to_owned()
     };

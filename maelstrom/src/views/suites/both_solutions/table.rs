@@ -3,71 +3,132 @@
 use eddy_harness::text::counted;
 
 use super::{Row, SuiteStatus, format_percent, shows_workload_metrics, solution_name};
-use crate::results::{Metric, SuiteResult, format_bound, format_metric_or_dash};
+use crate::results::{Latencies, Metric, SuiteResult, format_bound};
 use crate::table::Table;
 use crate::views::describe_network;
 use crate::views::suites::{abort_cause, add_notes};
 
-/// Returns the table with as many metrics as fit into `width` columns, and those metrics.
+/// Marks a row that ran on another harness than the first row.
+const OTHER_HARNESS_MARK: char = '*';
+
+/// Marks a row whose two solutions met different faults.
+const OTHER_FAULTS_MARK: char = '†';
+
+/// Returns the fullest table that fits into `width` columns, and its metrics. The messages, the essential latencies and every
+/// metric with a limit are always shown.
 pub(super) fn fit_to_line(rows: &[&Row<'_>], width: usize) -> (Table, Vec<Metric>) {
-    let suites = || rows.iter().map(|row| &row.hardened.suite);
-    let mut metrics = vec![Metric::MsgsPerOp];
-    let mut wanted: Vec<&Metric> = suites()
-        .flat_map(|suite| suite.limits.keys().chain(&suite.shown_metrics))
-        .collect();
-    if !suites().any(shows_workload_metrics) {
-        wanted.extend([&Metric::Median, &Metric::Max]);
+    let results = || rows.iter().map(|row| row.hardened);
+    let latencies = Latencies::of_results(results());
+    let mut required = vec![Metric::MsgsPerOp];
+    for result in results() {
+        let suite = &result.suite;
+        let metrics = suite.limits.keys().chain(&suite.shown_metrics);
+        required.extend(metrics.map(|metric| result.column_of(metric, latencies)));
     }
-    for metric in wanted {
-        if !metrics.contains(metric) {
-            metrics.push(metric.clone());
+    let has_latencies = !results().any(|result| shows_workload_metrics(&result.suite));
+    let layout = |shown_latencies: Vec<Metric>, density| {
+        let shown_latencies = shown_latencies.into_iter().filter(|_| has_latencies);
+        Layout {
+            rows,
+            latencies,
+            metrics: latencies.columns(required.iter().cloned().chain(shown_latencies)),
+            density,
         }
-    }
-    loop {
-        let mut layout = Layout::new(rows, &metrics);
-        layout.is_compact = layout.table().width() > width;
-        let table = layout.table();
-        if table.width() <= width || metrics.len() == 1 {
-            return (table, metrics);
-        }
-        metrics.pop();
-    }
+    };
+    let chosen = [
+        layout(latencies.metrics(), Density::Roomy),
+        layout(latencies.key_metrics(), Density::Roomy),
+        layout(latencies.essential_metrics(), Density::Roomy),
+        layout(latencies.essential_metrics(), Density::Compact),
+    ]
+    .into_iter()
+    .find(|layout| layout.table().width() <= width)
+    .unwrap_or_else(|| layout(latencies.essential_metrics(), Density::Tight));
+    (chosen.table(), chosen.metrics)
+}
+
+/// Explains the marks in the tables of `rows`, if there are any.
+pub(super) fn footnotes(rows: &[Row<'_>]) -> Option<String> {
+    let other_harness = rows
+        .iter()
+        .filter(|row| row.job.bench != rows[0].job.bench)
+        // With `--bench both`, the second row of a suite names its harness.
+        .find(|row| {
+            rows.iter()
+                .filter(|other| other.job.suite.name == row.job.suite.name)
+                .count()
+                == 1
+        })
+        .map(|row| format!("{OTHER_HARNESS_MARK} Ran {}.", row.job.bench.phrase()));
+    let other_faults = rows
+        .iter()
+        .any(has_other_faults)
+        .then(|| format!("{OTHER_FAULTS_MARK} Not comparable: the two met different faults."));
+    [other_faults, other_harness]
+        .into_iter()
+        .flatten()
+        .reduce(|first, second| format!("{first}  {second}"))
+}
+
+fn has_other_faults(row: &Row<'_>) -> bool {
+    row.one_file.is_some() && !row.is_comparable() && !row.is_skipped()
+}
+
+/// What a table gives up to be narrower.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Density {
+    Roomy,
+    /// It lacks the gap between the solutions, and the results, which the notes and the conclusion repeat.
+    Compact,
+    /// It lacks the results too, has single spaces, and leaves the unit to the legend.
+    Tight,
 }
 
 struct Layout<'a> {
     rows: &'a [&'a Row<'a>],
-    metrics: &'a [Metric],
-    has_one_file_columns: bool,
-    /// Whether to leave out the gap and the results, which the notes and the conclusion repeat.
-    is_compact: bool,
+    latencies: Latencies,
+    metrics: Vec<Metric>,
+    density: Density,
 }
 
-impl<'a> Layout<'a> {
-    fn new(rows: &'a [&'a Row<'a>], metrics: &'a [Metric]) -> Layout<'a> {
-        Layout {
-            rows,
-            metrics,
-            has_one_file_columns: rows.iter().any(|row| row.one_file.is_some()),
-            is_compact: false,
+impl Layout<'_> {
+    fn empty_table(&self) -> Table {
+        let titles = |solution: &str| {
+            let title = |metric| match self.latencies.latency_of(metric) {
+                Some(latency) if self.density == Density::Tight => latency.name().to_owned(),
+                _ => self.latencies.title(metric),
+            };
+            let mut cells: Vec<String> = self.metrics.iter().map(title).collect();
+            cells[0] = solution.to_owned();
+            cells
+        };
+        let harness = self.rows[0].job.bench.phrase().to_owned();
+        let titles = self.line(harness, titles("one file"), titles("hardened"), "");
+        let headings: Vec<String> = self
+            .metrics
+            .iter()
+            .map(|metric| self.heading(metric))
+            .collect();
+        let table = Table::new(self.line("test".to_owned(), headings.clone(), headings, "result"))
+            .with_numeric_columns(1..titles.len() - 1)
+            .with_titles(titles);
+        if self.density == Density::Tight {
+            table.tight()
+        } else {
+            table
+        }
+    }
+
+    /// Returns a narrow heading, because each metric has two columns.
+    fn heading(&self, metric: &Metric) -> String {
+        match metric {
+            Metric::Ok => "ok %".to_owned(),
+            _ => self.latencies.heading(metric).replace('-', "-\n"),
         }
     }
 
     fn table(&self) -> Table {
-        let titles = |solution: &str| {
-            let mut cells = vec![String::new(); self.metrics.len()];
-            cells[0] = solution.to_owned();
-            cells
-        };
-        let header = self.line(
-            self.rows[0].job.bench.phrase().to_owned(),
-            titles("one file"),
-            titles("hardened"),
-            "",
-        );
-        let metric_columns = 1..header.len() - 1;
-        let mut table = Table::new(header).with_numeric_columns(metric_columns);
-        let headings: Vec<String> = self.metrics.iter().map(heading).collect();
-        table.push(self.line("test".to_owned(), headings.clone(), headings, "result"));
+        let mut table = self.empty_table();
         // With `--bench both`, each suite has two rows.
         for suite_rows in self
             .rows
@@ -100,16 +161,17 @@ impl<'a> Layout<'a> {
         hardened: Vec<String>,
         status: &str,
     ) -> Vec<String> {
+        let is_roomy = self.density == Density::Roomy;
         let mut cells = vec![label];
-        if self.has_one_file_columns {
+        if self.rows.iter().any(|row| row.one_file.is_some()) {
             cells.extend(one_file);
-            if !self.is_compact {
+            if self.density != Density::Compact {
                 // An empty column sets the solutions apart.
                 cells.push(String::new());
             }
         }
         cells.extend(hardened);
-        cells.push(if self.is_compact { "" } else { status }.to_owned());
+        cells.push(if is_roomy { status } else { "" }.to_owned());
         cells
     }
 
@@ -123,22 +185,26 @@ impl<'a> Layout<'a> {
         } else {
             words.push(suite.name.clone());
         }
-        if row.job.bench != self.rows[0].job.bench {
-            words.push(row.job.bench.phrase().to_owned());
-        }
-        match &suite.challenge {
+        let mut label = match &suite.challenge {
             Some(number) => format!("{number:<3} {}", words.join(", ")),
             None => words.join(", "),
+        };
+        if row.job.bench != self.rows[0].job.bench {
+            label.push(OTHER_HARNESS_MARK);
         }
+        label
     }
 
-    fn add_row(&self, table: &mut Table, row: &Row<'_>, label: String) {
+    fn add_row(&self, table: &mut Table, row: &Row<'_>, mut label: String) {
+        if has_other_faults(row) {
+            label.push(OTHER_FAULTS_MARK);
+        }
         let cells = |result: Option<&SuiteResult>| {
             self.metrics
                 .iter()
                 .map(|metric| match result {
                     None => String::new(),
-                    Some(result) => value_cell(result, &row.shown(metric)),
+                    Some(result) => value_cell(result, &result.shown(metric)),
                 })
                 .collect()
         };
@@ -169,13 +235,6 @@ impl<'a> Layout<'a> {
                 None => add_notes(table, result),
             }
         }
-        let misses = result.missed_goals();
-        if !misses.is_empty() && !result.suite.goal_policy.is_enforced() {
-            table.push_note(&format!(
-                "hardened: {} (goals count only in simulation)",
-                misses.join("; ")
-            ));
-        }
     }
 
     /// Returns the first result that aborted with the same error, unless that is `result` itself.
@@ -196,7 +255,7 @@ impl<'a> Layout<'a> {
         let cells: Vec<String> = self
             .metrics
             .iter()
-            .map(|metric| match limits.get(metric) {
+            .map(|metric| match limits.get(&result.shown(metric)) {
                 Some(&limit) if *metric == Metric::Ok => format_bound(metric, 100.0 * limit),
                 Some(&limit) => format_bound(metric, limit),
                 None => String::new(),
@@ -207,21 +266,12 @@ impl<'a> Layout<'a> {
     }
 }
 
-/// Returns a narrow heading, because each metric has two columns. The legend has the unit.
-fn heading(metric: &Metric) -> String {
-    match metric {
-        Metric::Ok => "ok %".to_owned(),
-        Metric::Workload(name) => name.replace('-', "-\n"),
-        _ => metric.name().trim_end_matches(" ms").to_owned(),
-    }
-}
-
 /// Formats the worst value of a metric. A `✗` marks a value that misses a limit or an enforced goal.
 fn value_cell(result: &SuiteResult, metric: &Metric) -> String {
     let value = result.worst(metric);
     let text = match value {
         Some(fraction) if *metric == Metric::Ok => format_percent(fraction),
-        _ => format_metric_or_dash(metric, value),
+        _ => result.format(metric, value),
     };
     match value.zip(result.suite.target(metric)) {
         Some((value, target)) if !metric.is_within(value, target) => format!("✗ {text}"),

@@ -4,12 +4,12 @@ use expect_test::expect;
 
 use super::*;
 use crate::Workbench;
-use crate::results::{MachineLoad, bytes_per_op};
+use crate::results::{Latencies, MachineLoad, bytes_per_op};
 use crate::scheduler::{RunPreferences, Task};
-use crate::table::LINE_WIDTH;
 
-/// The height of the result, which leaves room for the command and a prompt in 40 lines.
-const MAX_LINES: usize = 32;
+/// The size of a small terminal, less one line for the prompt.
+const WIDTH: usize = 80;
+const MAX_LINES: usize = 23;
 
 /// The jobs of `make test-NAME`, and results that meet every target.
 struct Example {
@@ -75,22 +75,24 @@ impl Example {
         let json = Path::new("store/suites/20270102T072724.364+0000.json");
         let links =
             links(&self.results, json, false).replace(&own_program_name(), "target/release/eddy");
-        format!("{}\n{links}\n", to_text(&self.jobs, &self.results))
+        format!("{}\n{links}\n", to_text(&self.jobs, &self.results, WIDTH))
     }
 }
 
 /// Returns a run whose metrics equal their targets, or else have several digits.
 fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
-    let mut values = vec![("msgs_per_op", 11.5), ("median", 1234.0), ("max", 12345.0)];
+    let mut values = vec![("msgs_per_op", 11.5), ("median", 1234.0), ("max", 4321.0)];
     let connected_max = if suite.is_beside_hardened {
         8765.0
     } else {
         1357.0
     };
-    values.extend([
-        ("connected-median-ms", 567.0),
-        ("connected-max-ms", connected_max),
-    ]);
+    if Latencies::of_workload_name(&suite.bin, false) != Latencies::Reply {
+        values.extend([
+            ("connected-median-ms", 567.0),
+            ("connected-max-ms", connected_max),
+        ]);
+    }
     values.extend(suite.shown_metrics.iter().map(|metric| match metric {
         Metric::Ok if suite.is_beside_hardened => ("ok", 0.7),
         Metric::Ok => ("ok", 0.9),
@@ -122,7 +124,7 @@ fn passing_result(job: &Job) -> SuiteResult {
 
 fn assert_width(text: &str) {
     for line in text.lines() {
-        assert!(line.chars().count() <= LINE_WIDTH, "{line}\n\n{text}");
+        assert!(line.chars().count() <= WIDTH, "{line}\n\n{text}");
     }
 }
 
@@ -150,9 +152,9 @@ fn result_of_every_challenge_and_suite_fits_on_a_screen() {
                 example.results.iter().all(SuiteResult::is_passing),
                 "{text}"
             );
-            // The path of the report is one more line, and `txn` has two challenges.
-            let allowance = if name == "txn" { 2 } else { 0 };
-            assert!(text.lines().count() < MAX_LINES + allowance, "{text}");
+            // The legend may scroll away. The path of the report is one more line.
+            let (_, result) = text.split_once("\n\n").unwrap();
+            assert!(result.lines().count() < MAX_LINES, "{text}");
             assert_width(&text);
         }
     }
@@ -178,31 +180,31 @@ fn solutions_are_side_by_side_with_the_limits() {
     example.set_cost("broadcast-3d", 1.0);
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, while the nodes are connected.
-        In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for most of the run. Each
-        number is the worst of 1 to 10 runs.
+        connected latency: how long reads are stale, while the nodes are connected.
+        In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for
+        most of the run. Each number is the worst of 1 to 10 runs. Times are in ms. -v
+        (with make, ARGS=-v) shows our own goals and more metrics.
 
         broadcast: values sent to one node must become readable at all nodes
-        in simulation                 one file                    hardened
-        test                           msgs/op  median     max     msgs/op  median     max  result
-        3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
-        3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
-        3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
-        3d  25 nodes, 100 ms per hop      1.25     400     600        1.00     400     600  solved
-            Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
-        3e  25 nodes, 100 ms per hop      0.45    1000    2000        0.45    1000    2000  solved
-            Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
-        broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition               4.00    1000    3000        4.00    1000    3000  solved
-        broadcast-partition-frugal        4.00    2000    4000        4.00    2000    4000  solved
-        broadcast-pause                   6.00    1000    2000        6.00    1000    2000  solved
+        in simulation                 one file    connected ms  hardened    connected ms
+        test                           msgs/op  median     max   msgs/op  median     max
+        3a  1 node                        0.00    1234    4321      0.00    1234    4321
+        3b  5 nodes                      11.50    1234    4321     11.50    1234    4321
+        3c  5 nodes, partitions          11.50     567    8765     11.50     567    1357
+        3d  25 nodes, 100 ms per hop      1.25     400     600      1.00     400     600
+            Fly.io's limit                ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
+        3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
+            Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
+        broadcast-swift                                            12.50     100     125
+        broadcast-partition               4.00    1000    3000      4.00    1000    3000
+        broadcast-partition-frugal        4.00    2000    4000      4.00    2000    4000
+        broadcast-pause                   6.00    1000    2000      6.00    1000    2000
 
         Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
-        In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a median latency of
-        400 ms (400). In 3c, its max was 1357 ms (8765).
+        In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a
+        median stable latency of 400 ms (400). In 3c, its max was 1357 ms (8765).
         JSON:      store/suites/20270102T072724.364+0000.json
-        More:      add -v (with make, ARGS=-v) for our own goals and more metrics
-        Read:      challenges/broadcast/src/simple.rs and challenges/broadcast/README.md
+        Read:      challenges/broadcast/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 3 --bin ./node
     "#]]
     .assert_eq(&example.text());
@@ -216,15 +218,16 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
     example.skip("broadcast-pause");
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read, while the nodes are connected.
+        connected latency: how long reads are stale, while the nodes are connected.
         In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for most of the run. Each
-        number is the worst of 1 to 10 runs.
+        number is the worst of 1 to 10 runs. Times are in ms. -v (with make, ARGS=-v) shows our own goals
+        and more metrics.
 
         broadcast: values sent to one node must become readable at all nodes
-        in simulation                 one file                    hardened
+        in simulation                 one file    connected ms    hardened    connected ms
         test                           msgs/op  median     max     msgs/op  median     max  result
-        3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
-        3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
+        3a  1 node                        0.00    1234    4321        0.00    1234    4321  solved
+        3b  5 nodes                      11.50    1234    4321       11.50    1234    4321  solved
         3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
         3d  25 nodes, 100 ms per hop      1.10     400     600      ✗ 1.20     400     600  MISSED GOAL
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
@@ -243,29 +246,29 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
         Solved 13 of 17 tests.
         skipped: one-file broadcast-pause and hardened broadcast-pause.
         MISSED GOAL: hardened broadcast-3d.
-        NOT SOLVED: one-file broadcast-3e."#]].assert_eq(&to_text(&example.jobs, &example.results));
+        NOT SOLVED: one-file broadcast-3e."#]].assert_eq(&to_text(&example.jobs, &example.results, 100));
 }
 
 #[test]
-fn goal_that_is_missed_in_real_time_is_shown_and_fails_nothing() {
+fn goal_that_is_missed_in_real_time_is_left_to_the_details() {
     let mut example = Example::new("3d", Bench::Maelstrom);
     example.set_cost("one-file broadcast-3d", 1.2);
     example.set_cost("broadcast-3d", 1.5);
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        median, max: ms until a value is in every read.
+        stable latency: until a value is in every read.
+        Times are in ms. -v (with make, ARGS=-v) shows our own goals and more metrics.
 
         broadcast: values sent to one node must become readable at all nodes
-        on Maelstrom                  one file                   hardened
+        on Maelstrom                  one file      stable ms    hardened      stable ms
         test                           msgs/op  median    max     msgs/op  median    max  result
         3d  25 nodes, 100 ms per hop      1.20     400    600        1.50     400    600  solved
             Fly.io's limit                ≤ 30   ≤ 400  ≤ 600        ≤ 30   ≤ 400  ≤ 600
-            hardened: msgs/op is 1.50, above our goal of 1.1 (goals count only in simulation)
 
         Both solutions solved broadcast-3d.
-        In 3d, hardened sent 1.50 msgs/op (one file: 1.20) and 123 bytes/op (123), at a median latency of
-        400 ms (400). It is built to keep delivering if its hub stops."#]]
-    .assert_eq(&to_text(&example.jobs, &example.results));
+        In 3d, hardened sent 1.50 msgs/op (one file: 1.20) and 123 bytes/op (123), at a median stable
+        latency of 400 ms (400). It is built to survive a stopped hub."#]]
+    .assert_eq(&to_text(&example.jobs, &example.results, 100));
 }
 
 #[test]
@@ -281,20 +284,97 @@ fn error_that_aborts_every_suite_is_shown_once() {
 }
 
 #[test]
-fn broadcast_keeps_every_metric_in_80_columns() {
-    let example = Example::new("broadcast", Bench::Simulated);
-    let rows = Row::all(&example.jobs, &example.results);
-    let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), 80);
-    assert_eq!(metrics, Metric::MAIN);
-    assert!(table.width() <= 80);
+fn every_limit_and_both_latencies_are_kept_in_80_columns() {
+    for (name, expected) in [
+        (
+            "broadcast",
+            "msgs/op, connected-median-ms, connected-max-ms",
+        ),
+        ("g-counter", "msgs/op, median ms, connected-max-ms"),
+        ("kafka", "msgs/op, ok-fraction, median ms, connected-max-ms"),
+        ("txn-rw-register", "msgs/op, median ms, connected-max-ms"),
+    ] {
+        for bench in [Bench::Simulated, Bench::Maelstrom] {
+            let example = Example::new(name, bench);
+            let rows = Row::all(&example.jobs, &example.results);
+            let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), WIDTH);
+            let names: Vec<&str> = metrics.iter().map(Metric::name).collect();
+            assert_eq!(names.join(", "), expected);
+            assert!(table.width() <= WIDTH, "{}", table.to_text());
+        }
+    }
 }
 
 #[test]
-fn kafka_shows_the_share_of_successful_requests_in_80_columns() {
+fn rows_on_another_harness_and_with_other_faults_are_marked() {
+    expect![[r#"
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        connected latency: how long reads are stale, while the nodes are connected.
+        In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for
+        most of the run. Times are in ms. -v (with make, ARGS=-v) shows our own goals
+        and more metrics.
+
+        broadcast: values sent to one node must become readable at all nodes
+        on Maelstrom                  one file    connected ms  hardened    connected ms
+        test                           msgs/op  median     max   msgs/op  median     max
+        3a  1 node                        0.00    1234    4321      0.00    1234    4321
+        3b  5 nodes                      11.50    1234    4321     11.50    1234    4321
+        3c  5 nodes, partitions†         11.50     567    8765     11.50     567    1357
+        3d  25 nodes, 100 ms per hop      1.10     400     600      1.10     400     600
+            Fly.io's limit                ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
+        3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
+            Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
+        broadcast-swift                                            12.50     100     125
+        broadcast-partition†              4.00    1000    3000      4.00    1000    3000
+        broadcast-partition-frugal†       4.00    2000    4000      4.00    2000    4000
+        broadcast-pause*                  6.00    1000    2000      6.00    1000    2000
+        † Not comparable: the two met different faults.  * Ran in simulation.
+
+        Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
+        In 3d, hardened sent 1.10 msgs/op (one file: 1.10) and 123 bytes/op (123), at a
+        median stable latency of 400 ms (400). It is built to survive a stopped hub.
+        JSON:      store/suites/20270102T072724.364+0000.json
+        Read:      challenges/broadcast/README.md and src/simple.rs beside it
+        Your node: target/release/eddy test 3 --bin ./node
+    "#]]
+    .assert_eq(&Example::new("broadcast", Bench::Maelstrom).text());
+    expect![[r#"
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        ok %: the share of requests that succeeded.
+        reply latency: from a request to its reply.
+        connected latency: how long reads are stale, while the nodes are connected.
+        In kafka-pause, n0 stops for most of the run. Times are in ms. -v (with make,
+        ARGS=-v) shows our own goals and more metrics.
+
+        kafka: append-only logs; every acknowledged message must be polled, in order
+        on Maelstrom      one file       reply connected  hardened       reply connected
+        test               msgs/op ok % median       max   msgs/op ok % median       max
+        5a  1 node            0.00 99.8   1234      8765      0.00 99.8   1234      1357
+        5b  2 nodes           0.50 99.8   1234      8765      0.50 99.8   1234      1357
+        5c  2 nodes           0.50 99.8   1234      8765      0.50 99.8   1234      1357
+        kafka-one-replica                                     0.33 99.8   1234      1357
+        kafka-3-nodes                                         1.80 99.8   1234      1357
+        kafka-5-nodes                                         2.90 99.8   1234      1357
+        kafka-partition†     11.50 70.0   1234      8765     11.50 90.0   1234      1357
+        kafka-pause*         11.50 70.0   1234      8765     11.50 90.0   1234      1357
+        kafka-kill*                                          11.50 90.0   1234      1357
+        † Not comparable: the two met different faults.  * Ran in simulation.
+
+        Both solutions solved all 3 parts and 2 harder tests, and hardened 4 more.
+        In 5c, hardened sent 0.50 msgs/op (one file: 0.50) and 123 bytes/op (123), at a
+        maximum connected latency of 1357 ms (8765). In kafka-pause, 90.0 % of its
+        requests succeeded (70.0). It is built to lose no write if a minority crashes.
+        JSON:      store/suites/20270102T072724.364+0000.json
+        Read:      challenges/kafka/README.md and src/simple.rs beside it
+        Your node: target/release/eddy test 5 --bin ./node
+    "#]]
+    .assert_eq(&Example::new("kafka", Bench::Maelstrom).text());
+}
+
+#[test]
+fn kafka_names_the_share_of_successful_requests_as_its_benefit() {
     let example = Example::new("kafka", Bench::Simulated);
     let rows = Row::all(&example.jobs, &example.results);
-    let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), 80);
-    assert!(metrics.contains(&Metric::Ok) && table.width() <= 80);
     let text = trade_off::describe(&rows).unwrap();
     assert!(
         text.contains("90.0 % of its requests succeeded (70.0)"),

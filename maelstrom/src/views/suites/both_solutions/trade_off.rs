@@ -1,7 +1,7 @@
 //! Says what the hardened solution costs, and what it is for.
 
 use super::{Row, format_percent};
-use crate::results::{Metric, SuiteResult, bytes_per_op, format_metric_value};
+use crate::results::{Latencies, Metric, SuiteResult, bytes_per_op, format_metric_value};
 
 /// A fault shows a benefit only if the one-file solution does this many times worse. Smaller differences vary with the
 /// seed.
@@ -39,7 +39,7 @@ pub(super) fn describe(rows: &[Row<'_>]) -> Option<String> {
     }
     // For a set, delivery during a fault is the whole purpose.
     if let Some(purpose) = purpose(program)
-        && (benefit.is_none() || !rows[0].has_stable_latency())
+        && (benefit.is_none() || !rows[0].hardened.latencies().is_set())
     {
         text += &format!(" It is built to {purpose}.");
     }
@@ -74,8 +74,8 @@ impl<'a> Benefit<'a> {
         }
         let values =
             |metric: &Metric| Some([row.hardened.worst(metric)?, row.one_file?.worst(metric)?]);
-        let benefit = if row.has_stable_latency() {
-            let [hardened, one_file] = values(&row.shown(&Metric::Max))?;
+        let benefit = if row.hardened.latencies().is_set() {
+            let [hardened, one_file] = values(&Metric::Max.connected()?)?;
             Benefit {
                 row,
                 factor: one_file / hardened,
@@ -116,8 +116,14 @@ fn costs(row: &Row<'_>) -> Option<String> {
     if let Some([hardened, one_file]) = values(&bytes_per_op()) {
         text += &format!(" and {hardened} bytes/op ({one_file})");
     }
-    if let Some([hardened, one_file]) = values(&row.shown(&Metric::Median)) {
-        text += &format!(", at a median latency of {hardened} ms ({one_file})");
+    let latencies = row.hardened.latencies();
+    let latency = match latencies {
+        Latencies::ReplyAndConnected => Metric::Max.connected()?,
+        _ => latencies.metrics().remove(0),
+    };
+    if let Some([hardened, one_file]) = values(&latency) {
+        let phrase = latencies.phrase(&latency);
+        text += &format!(", at a {phrase} of {hardened} ms ({one_file})");
     }
     Some(text + ".")
 }
@@ -127,7 +133,7 @@ fn purpose(program: &str) -> Option<&'static str> {
     Some(match program {
         "echo" => "parse requests faster",
         "unique-ids" => "keep its IDs unique after a restart",
-        "broadcast" => "keep delivering if its hub stops",
+        "broadcast" => "survive a stopped hub",
         "g-counter" => "let concurrent adds share one write",
         "g-set" | "pn-counter" => "send only what a peer lacks",
         "kafka" => "lose no write if a minority crashes",

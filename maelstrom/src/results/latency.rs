@@ -1,0 +1,352 @@
+//! Chooses the latencies that a table shows, and names them.
+//!
+//! A [`Metric`] such as `Max` is the stable latency of a set, and the latency of the replies in any other workload. Suites
+//! and scripts rely on those names, but a heading must say which latency it means.
+
+use eddy_harness::check::staleness::NEVER_SEEN_COUNT;
+
+use super::{Metric, RunResult, SuiteResult, format_metric_or_dash};
+use crate::workload::{Workload, Workloads};
+
+/// The cell of a connected latency, if some write never became visible.
+pub const NEVER: &str = "never";
+
+/// The note below a table that has such a cell.
+pub const NEVER_NOTE: &str = "never: some acknowledged writes never became visible.";
+
+/// What a latency measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Latency {
+    Reply,
+    Stable,
+    Connected,
+}
+
+impl Latency {
+    pub fn name(self) -> &'static str {
+        match self {
+            Latency::Reply => "reply",
+            Latency::Stable => "stable",
+            Latency::Connected => "connected",
+        }
+    }
+
+    /// Returns the title above the columns of this latency.
+    pub fn title(self) -> String {
+        format!("{} ms", self.name())
+    }
+
+    /// Returns a phrase such as `reply latency: from a request to its reply`.
+    pub fn definition(self) -> String {
+        let meaning = match self {
+            Latency::Reply => "from a request to its reply",
+            Latency::Stable => "until a value is in every read",
+            Latency::Connected => "how long reads are stale, while the nodes are connected",
+        };
+        format!("{} latency: {meaning}", self.name())
+    }
+}
+
+/// The latencies by which programs are compared in a test. If two results of one workload differ in this, the greater
+/// variant suits both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Latencies {
+    #[default]
+    Reply,
+    /// A node can reply at once and spread the write later, or keep reads fresh by replying late. Both prices are shown.
+    ReplyAndConnected,
+    /// A set without faults, whose connected latency equals its stable one.
+    Stable,
+    /// A set under faults, whose stable latency mostly measures how long they lasted.
+    Connected,
+}
+
+impl Latencies {
+    pub fn of_workload(workload: &dyn Workload, has_faults: bool) -> Latencies {
+        if workload.stale_data().is_some() {
+            Latencies::ReplyAndConnected
+        } else if workload.sets().is_empty() {
+            Latencies::Reply
+        } else if has_faults {
+            Latencies::Connected
+        } else {
+            Latencies::Stable
+        }
+    }
+
+    /// Like [`of_workload`](Latencies::of_workload), for the name of a built-in workload.
+    pub fn of_workload_name(name: &str, has_faults: bool) -> Latencies {
+        let workload = Workloads::default().find(name);
+        workload.map_or(Latencies::Reply, |workload| {
+            Latencies::of_workload(&*workload, has_faults)
+        })
+    }
+
+    /// Infers the latencies from the metrics of one run, whose workload or options may be unknown.
+    pub fn of_run(value: impl Fn(&Metric) -> Option<f64>) -> Latencies {
+        let is_set = value(&Metric::Workload("stable-count".to_owned())).is_some();
+        let has_stopped_clock = [Metric::Median, Metric::Max].iter().any(|metric| {
+            value(&connected(metric)).is_some_and(|connected| Some(connected) != value(metric))
+        });
+        if is_set && has_stopped_clock {
+            Latencies::Connected
+        } else if is_set {
+            Latencies::Stable
+        } else if value(&connected(&Metric::Max))
+            .or(value(&never_seen_count()))
+            .is_some()
+        {
+            Latencies::ReplyAndConnected
+        } else {
+            Latencies::Reply
+        }
+    }
+
+    /// Returns the latencies for a table of several results of one workload.
+    pub fn of_results<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Latencies {
+        let latencies = results.into_iter().map(SuiteResult::latencies);
+        latencies.max().unwrap_or_default()
+    }
+
+    pub fn is_set(self) -> bool {
+        matches!(self, Latencies::Stable | Latencies::Connected)
+    }
+
+    /// Returns the median and the maximum of each latency.
+    pub fn metrics(self) -> Vec<Metric> {
+        let plain = [Metric::Median, Metric::Max];
+        let connected = plain.each_ref().map(connected);
+        match self {
+            Latencies::Reply | Latencies::Stable => plain.into(),
+            Latencies::ReplyAndConnected => [plain, connected].concat(),
+            Latencies::Connected => connected.into(),
+        }
+    }
+
+    /// Returns msgs/op, followed by the [latencies](Latencies::metrics).
+    pub fn main_metrics(self) -> Vec<Metric> {
+        [vec![Metric::MsgsPerOp], self.metrics()].concat()
+    }
+
+    /// Returns the latencies that sum a program up. Most messages of a log and most writes to a register are never
+    /// missed, so of their connected latency only the maximum says anything.
+    pub fn key_metrics(self) -> Vec<Metric> {
+        match self {
+            Latencies::ReplyAndConnected => {
+                vec![Metric::Median, Metric::Max, connected(&Metric::Max)]
+            }
+            _ => self.metrics(),
+        }
+    }
+
+    /// Returns the two latencies that even the narrowest table shows.
+    pub fn essential_metrics(self) -> Vec<Metric> {
+        match self {
+            Latencies::ReplyAndConnected => vec![Metric::Median, connected(&Metric::Max)],
+            _ => self.metrics(),
+        }
+    }
+
+    /// Returns the latency of which `metric` is a quantile, if it is one.
+    pub fn latency_of(self, metric: &Metric) -> Option<Latency> {
+        if metric.is_connected() {
+            return Some(Latency::Connected);
+        }
+        metric.connected()?;
+        Some(if self.is_set() {
+            Latency::Stable
+        } else {
+            Latency::Reply
+        })
+    }
+
+    /// Returns each of `metrics` once. The latencies come last, with the quantiles of each next to each other.
+    pub fn columns(self, metrics: impl IntoIterator<Item = Metric>) -> Vec<Metric> {
+        let mut columns = Vec::new();
+        for metric in metrics {
+            if !columns.contains(&metric) {
+                columns.push(metric);
+            }
+        }
+        columns.sort_by_key(|metric| self.latency_of(metric).map(|kind| (kind, metric.plain())));
+        columns
+    }
+
+    /// Returns the name of a metric that is unambiguous by itself, such as `reply max ms`.
+    pub fn label(self, metric: &Metric) -> String {
+        match self.latency_of(metric) {
+            Some(latency) => format!("{} {}", latency.name(), metric.plain().name()),
+            None => metric.name().to_owned(),
+        }
+    }
+
+    /// Returns the [title](crate::table::Table::with_titles) above the column of a metric. Only a latency has one.
+    pub fn title(self, metric: &Metric) -> String {
+        self.latency_of(metric)
+            .map(Latency::title)
+            .unwrap_or_default()
+    }
+
+    /// Returns the heading of a metric below its [title](Latencies::title), such as `max`.
+    pub fn heading(self, metric: &Metric) -> String {
+        match self.latency_of(metric) {
+            Some(_) => metric.plain().name().trim_end_matches(" ms").to_owned(),
+            None => metric.name().to_owned(),
+        }
+    }
+
+    /// Returns a phrase such as `maximum connected latency`, or the name of a metric that is no latency.
+    pub fn phrase(self, metric: &Metric) -> String {
+        let Some(latency) = self.latency_of(metric) else {
+            return metric.name().to_owned();
+        };
+        let quantile = match metric.plain() {
+            Metric::Max => "maximum".to_owned(),
+            _ => self.heading(metric),
+        };
+        format!("{quantile} {} latency", latency.name())
+    }
+
+    /// Returns a sentence that defines each of the latencies.
+    pub fn legend(self) -> Vec<String> {
+        let mut latencies: Vec<Latency> = self
+            .metrics()
+            .iter()
+            .filter_map(|metric| self.latency_of(metric))
+            .collect();
+        latencies.dedup();
+        latencies
+            .into_iter()
+            .map(|latency| latency.definition() + ".")
+            .collect()
+    }
+}
+
+fn connected(metric: &Metric) -> Metric {
+    metric.connected().expect("the metric is a latency")
+}
+
+/// Returns the metric that a run has in place of its connected latencies, if some writes never became visible.
+pub fn never_seen_count() -> Metric {
+    Metric::Workload(NEVER_SEEN_COUNT.to_owned())
+}
+
+impl SuiteResult {
+    /// Returns the latencies by which programs are compared in this test.
+    pub fn latencies(&self) -> Latencies {
+        let suite = &self.suite;
+        let planned = suite
+            .workload_name()
+            .map(|name| Latencies::of_workload_name(name, suite.has_faults()));
+        self.runs
+            .iter()
+            .filter_map(RunResult::metrics)
+            .map(|metrics| Latencies::of_run(|metric| metrics.values.get(metric).copied()))
+            .chain(planned)
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Returns the metric to show in `column`. A set without faults shows its stable latency as the connected one,
+    /// because the two are equal, and Fly.io's limits are on the stable one.
+    pub fn shown(&self, column: &Metric) -> Metric {
+        let has_target = self.suite.targeted_metrics().contains(column);
+        if self.latencies() == Latencies::Stable && !has_target {
+            column.plain()
+        } else {
+            column.clone()
+        }
+    }
+
+    /// Reverses [`shown`](SuiteResult::shown) for a table that has `latencies`.
+    pub fn column_of(&self, metric: &Metric, latencies: Latencies) -> Metric {
+        metric
+            .connected()
+            .filter(|column| latencies == Latencies::Connected && self.shown(column) == *metric)
+            .unwrap_or_else(|| metric.clone())
+    }
+
+    /// Returns whether some write of some run never became visible.
+    pub fn has_never_seen_writes(&self) -> bool {
+        self.worst(&never_seen_count()).is_some()
+    }
+
+    /// Formats a value of `metric` that was computed from these runs.
+    pub fn format(&self, metric: &Metric, value: Option<f64>) -> String {
+        if metric.is_connected() && self.has_never_seen_writes() {
+            NEVER.to_owned()
+        } else {
+            format_metric_or_dash(metric, value)
+        }
+    }
+
+    /// Formats the worst value of a metric.
+    pub fn format_worst(&self, metric: &Metric) -> String {
+        self.format(metric, self.worst(metric))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STABLE: (&str, f64) = ("max", 9000.0);
+    const CONNECTED: (&str, f64) = ("connected-max-ms", 700.0);
+
+    #[test]
+    fn every_latency_of_a_test_has_its_own_label() {
+        let labels = |suite: &str| {
+            let latencies = SuiteResult::example(suite, &[]).latencies();
+            Vec::from_iter(
+                latencies
+                    .essential_metrics()
+                    .iter()
+                    .map(|m| latencies.label(m)),
+            )
+            .join(", ")
+        };
+        assert_eq!(labels("3d"), "stable median ms, stable max ms");
+        assert_eq!(labels("3c"), "connected median ms, connected max ms");
+        for suite in ["4", "5c", "6c"] {
+            assert_eq!(labels(suite), "reply median ms, connected max ms");
+        }
+        assert_eq!(labels("lin-kv"), "reply median ms, reply max ms");
+    }
+
+    #[test]
+    fn only_a_set_without_faults_shows_another_latency_as_the_connected_one() {
+        let column = connected(&Metric::Max);
+        for (suite, expected) in [("3d", "9000"), ("3c", "–"), ("4", "–")] {
+            let result = SuiteResult::example(suite, &[&[STABLE]]);
+            assert_eq!(result.format_worst(&result.shown(&column)), expected);
+        }
+    }
+
+    #[test]
+    fn one_run_with_a_write_that_was_never_seen_leaves_no_number() {
+        let mut result = SuiteResult::example("6c", &[&[CONNECTED], &[(NEVER_SEEN_COUNT, 3.0)]]);
+        let metric = connected(&Metric::Max);
+        assert_eq!(result.worst(&metric), None);
+        assert_eq!(result.format_worst(&metric), NEVER);
+        result.suite.goals = [(metric, 900.0)].into();
+        assert_eq!(
+            result.missed_goals(),
+            ["connected-max-ms has no value, because 3 writes never became visible"]
+        );
+    }
+
+    #[test]
+    fn goal_is_missed_if_the_connected_latency_is_higher_or_unknown() {
+        let missed_goals = |metrics: &[(&str, f64)]| {
+            let mut result = SuiteResult::example("4", &[metrics]);
+            result.suite.goals = [(connected(&Metric::Max), 600.0)].into();
+            result.missed_goals().join("\n")
+        };
+        assert_eq!(
+            missed_goals(&[STABLE, CONNECTED]),
+            "the maximum connected latency is 700 ms, above our goal of 600 ms"
+        );
+        assert!(missed_goals(&[STABLE]).starts_with("connected-max-ms is unknown"));
+        assert_eq!(missed_goals(&[STABLE, ("connected-max-ms", 600.0)]), "");
+    }
+}

@@ -1,0 +1,49 @@
+//! The value of a broadcast or a set that took longest to spread.
+
+use eddy_harness::store::value_at;
+
+use super::{RunResult, SuiteResult};
+use crate::edn::Value;
+
+/// The value with the highest connected latency in a run. Times are in milliseconds.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SlowestValue {
+    pub value: String,
+    pub latency_ms: f64,
+    /// The node to which a client sent the value.
+    pub origin: String,
+    /// The node that missed the value for longest.
+    pub reader: String,
+    pub known_ms: f64,
+    pub missed_ms: f64,
+}
+
+impl SlowestValue {
+    /// Reads the value from a results map. A run that lost values has none, because those would be slower.
+    pub fn read(results: &Value) -> Option<SlowestValue> {
+        let lost_count = value_at(results, "workload lost-count")?.as_number()?;
+        if lost_count != 0.0 {
+            return None;
+        }
+        let fields = value_at(results, "workload slowest-value")?;
+        Some(SlowestValue {
+            value: fields.get("value")?.to_string(),
+            latency_ms: fields.get("latency-ms")?.as_number()?,
+            origin: fields.get("origin")?.as_str()?.to_owned(),
+            reader: fields.get("reader")?.as_str()?.to_owned(),
+            known_ms: fields.get("known-ms")?.as_number()?,
+            missed_ms: fields.get("missed-ms")?.as_number()?,
+        })
+    }
+}
+
+impl SuiteResult {
+    /// Returns the run that has the slowest value.
+    pub fn slowest_run(&self) -> Option<&RunResult> {
+        self.runs
+            .iter()
+            .filter_map(|run| Some((run, run.slowest_value.as_ref()?.latency_ms)))
+            .max_by(|(_, a), (_, b)| a.total_cmp(b))
+            .map(|(run, _)| run)
+    }
+}
