@@ -12,7 +12,7 @@ use anyhow::{Result, anyhow, bail};
 use super::seeds::{default_seed_count, expected_operations};
 use super::{Purpose, RunPreferences, SeedList, Task, maelstrom};
 use crate::Workbench;
-use crate::results::{Bench, Metric};
+use crate::results::{Bench, Metric, Reference};
 use crate::seed::Seed;
 use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
@@ -225,13 +225,14 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
 }
 
 /// Returns whether a suite needs several seeds. It does if it looks for bugs, because it is a challenge or its goals
-/// are waived. So does a built-in suite with faults, whose metrics depend on the faults that a seed chooses. The
-/// one-file solution gets the seeds of the hardened one beside it.
+/// are waived. So does a built-in suite that compares programs under faults, because one seed's faults may favor one of
+/// them. The one-file solution gets the seeds of the hardened one beside it.
 fn needs_several_seeds(suite: &Suite) -> bool {
     let is_built_in = suite.goal_policy != GoalPolicy::Enforced;
+    let compares_programs = || suite.compares_one_file || !Reference::for_suite(suite).is_empty();
     suite.challenge.is_some()
         || (suite.goal_policy == GoalPolicy::Waived && !suite.is_beside_hardened)
-        || (is_built_in && suite.has_faults())
+        || (is_built_in && suite.has_faults() && compares_programs())
 }
 
 #[cfg(test)]
@@ -268,6 +269,17 @@ mod tests {
         assert_eq!(seeds("--seed 3"), [3]);
         // This huge interval makes every seed weak. In that case, no seeds are skipped.
         assert_eq!(seeds("--seeds 2 --nemesis-interval 100000000"), [1, 2]);
+    }
+
+    #[test]
+    fn both_solutions_are_compared_under_the_faults_of_several_seeds() {
+        for name in ["broadcast-partition", "kafka-pause", "pn-counter"] {
+            let suites = Suite::adapt(Suite::named(name).unwrap(), None, None, &[]);
+            for suite in Suite::with_one_file_solution(suites) {
+                let task = Task::new(suite, Path::new("node"), &Workbench::new()).unwrap();
+                assert_eq!(Job::simulated(&task).unwrap().seeds.count(), 3, "{name}");
+            }
+        }
     }
 
     #[test]
