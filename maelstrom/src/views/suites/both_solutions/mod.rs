@@ -112,9 +112,6 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult], width: usize) -> String {
         sections.push(format!("{}\n{}", wrap(&title, width), table.to_text()));
         metrics.extend(shown_metrics);
     }
-    if let Some(last) = sections.last_mut() {
-        *last += &paragraph([table::footnotes(&rows)], width);
-    }
     let explanations = [
         Some(
             "msgs/op: messages between nodes, or with Maelstrom's stores, per client request."
@@ -135,8 +132,14 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult], width: usize) -> String {
     // The legend comes first, so that a screen of 24 lines ends up with the table and the conclusion.
     sections.insert(0, paragraph(explanations, width));
     let conclusion = [Some(outcome(&rows, results)), trade_off::describe(&rows)];
-    sections.push(paragraph(conclusion, width));
-    sections.join("\n").trim_end().to_owned()
+    // The footnotes take the place of the blank line below the tables, because the screen has no line to spare.
+    let footnotes = wrap(&table::footnotes(&rows).unwrap_or_default(), width);
+    let text = format!(
+        "{}{footnotes}\n{}",
+        sections.join("\n"),
+        paragraph(conclusion, width)
+    );
+    text.trim_end().to_owned()
 }
 
 /// Rounds down, so that only a run without any failed request has 100.

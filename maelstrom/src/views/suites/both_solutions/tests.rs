@@ -98,7 +98,12 @@ fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
         Metric::Ok => ("ok", 0.9),
         _ => (metric.name(), 1.25),
     }));
-    for (metric, &target) in suite.limits.iter().chain(&suite.goals) {
+    // Under faults, the one-file solution is slower than our goals.
+    let goals = suite
+        .goals
+        .iter()
+        .filter(|(metric, _)| !(suite.is_beside_hardened && metric.is_connected()));
+    for (metric, &target) in suite.limits.iter().chain(goals) {
         let key = match metric {
             Metric::Ok => "ok",
             Metric::MsgsPerOp => "msgs_per_op",
@@ -196,9 +201,9 @@ fn solutions_are_side_by_side_with_the_limits() {
         3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
         broadcast-swift                                            12.50     100     125
-        broadcast-partition               4.00    1000    3000      4.00    1000    3000
-        broadcast-partition-frugal        4.00    2000    4000      4.00    2000    4000
-        broadcast-pause                   6.00    1000    2000      6.00    1000    2000
+        broadcast-partition               4.00     567    8765      4.00    1000    3000
+        broadcast-partition-frugal        4.00     567    8765      4.00    2000    4000
+        broadcast-pause                   6.00     567    8765      6.00    1000    2000
 
         Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.00 msgs/op (one file: 1.25) and 123 bytes/op (123), at a
@@ -238,8 +243,8 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
           The one-file solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
         broadcast-swift                                              12.50     100     125  solved
-        broadcast-partition               4.00    1000    3000        4.00    1000    3000  solved
-        broadcast-partition-frugal        4.00    2000    4000        4.00    2000    4000  solved
+        broadcast-partition               4.00     567    8765        4.00    1000    3000  solved
+        broadcast-partition-frugal        4.00     567    8765        4.00    2000    4000  solved
         broadcast-pause                      –       –       –           –       –       –  skipped
             skipped: Maelstrom has no pause-first
 
@@ -325,14 +330,14 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
         broadcast-swift                                            12.50     100     125
-        broadcast-partition†              4.00    1000    3000      4.00    1000    3000
-        broadcast-partition-frugal†       4.00    2000    4000      4.00    2000    4000
-        broadcast-pause*                  6.00    1000    2000      6.00    1000    2000
+        broadcast-partition†              4.00     567    8765      4.00    1000    3000
+        broadcast-partition-frugal†       4.00     567    8765      4.00    2000    4000
+        broadcast-pause*                  6.00     567    8765      6.00    1000    2000
         † Not comparable: the two met different faults.  * Ran in simulation.
-
         Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.10 msgs/op (one file: 1.10) and 123 bytes/op (123), at a
-        median stable latency of 400 ms (400). It is built to survive a stopped hub.
+        median stable latency of 400 ms (400). In broadcast-pause, its max was 2000 ms
+        (8765).
         JSON:      store/suites/20270102T072724.364+0000.json
         Read:      challenges/broadcast/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 3 --bin ./node
@@ -359,7 +364,6 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         kafka-pause*         11.50 70.0   1234      8765     11.50 90.0   1234      1357
         kafka-kill*                                          11.50 90.0   1234      1357
         † Not comparable: the two met different faults.  * Ran in simulation.
-
         Both solutions solved all 3 parts and 2 harder tests, and hardened 4 more.
         In 5c, hardened sent 0.50 msgs/op (one file: 0.50) and 123 bytes/op (123), at a
         maximum connected latency of 1357 ms (8765). In kafka-pause, 90.0 % of its
