@@ -41,7 +41,7 @@ impl Latency {
         let meaning = match self {
             Latency::Reply => "from a request to its reply",
             Latency::Stable => "until a value is in every read",
-            Latency::Connected => "how long reads are stale, while the nodes are connected",
+            Latency::Connected => "how long reads stay stale while a write could reach them",
         };
         format!("{} latency: {meaning}", self.name())
     }

@@ -185,7 +185,7 @@ fn solutions_are_side_by_side_with_the_limits() {
     example.set_cost("broadcast-3d", 1.0);
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        connected latency: how long reads are stale, while the nodes are connected.
+        connected latency: how long reads stay stale while a write could reach them.
         In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for
         most of the run. Each number is the worst of 1 to 10 runs. Times are in ms. -v
         (with make, ARGS=-v) shows our own goals and more metrics.
@@ -223,7 +223,7 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
     example.skip("broadcast-pause");
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        connected latency: how long reads are stale, while the nodes are connected.
+        connected latency: how long reads stay stale while a write could reach them.
         In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for most of the run. Each
         number is the worst of 1 to 10 runs. Times are in ms. -v (with make, ARGS=-v) shows our own goals
         and more metrics.
@@ -314,7 +314,7 @@ fn every_limit_and_both_latencies_are_kept_in_80_columns() {
 fn rows_on_another_harness_and_with_other_faults_are_marked() {
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
-        connected latency: how long reads are stale, while the nodes are connected.
+        connected latency: how long reads stay stale while a write could reach them.
         In 3e, hardened runs with --profile frugal. In broadcast-pause, n0 stops for
         most of the run. Times are in ms. -v (with make, ARGS=-v) shows our own goals
         and more metrics.
@@ -347,7 +347,7 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
         ok %: the share of requests that succeeded.
         reply latency: from a request to its reply.
-        connected latency: how long reads are stale, while the nodes are connected.
+        connected latency: how long reads stay stale while a write could reach them.
         In kafka-pause, n0 stops for most of the run. Times are in ms. -v (with make,
         ARGS=-v) shows our own goals and more metrics.
 
