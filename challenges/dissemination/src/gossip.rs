@@ -44,22 +44,9 @@ pub(crate) struct Batch {
     /// Whether the hub has stopped its rounds. Any other round promises that one more will follow.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) idle: bool,
-    /// The hub's schedule, if it has a reliable one.
+    /// The time until the hub's next round, if the leaf should hold its values for it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) schedule: Option<Schedule>,
-    /// How soon the hub should pass the values on, or `None` if its next scheduled round is soon enough.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) due_in: Option<u64>,
-}
-
-/// What a hub announces about its next round.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Schedule {
-    /// The time until the round departs.
-    pub(crate) next: u64,
-    /// How much later than usual a message may arrive.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) jitter: u64,
+    pub(crate) next: Option<u64>,
 }
 
 /// The header of a message of [`crate::repair`].

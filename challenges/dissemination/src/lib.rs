@@ -59,8 +59,8 @@
 //! `replica` runs the repairs beside one fast path, and `gossip` is the wire format of both.
 //! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
 //!
-//! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the same
-//! algorithm in one file. Read it first.
+//! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the star
+//! and a simpler fallback in one file. Read it first.
 
 mod direct;
 mod gossip;
@@ -91,6 +91,7 @@ pub use logs::{Item, Origin, Run, Vector};
 pub use windows::Windows;
 
 use replica::Replica;
+use star::Sending;
 
 /// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
@@ -101,14 +102,26 @@ pub struct Dissemination<T: Item> {
 
 impl<T: Item> Dissemination<T> {
     /// Creates the protocol state for this node. Nothing is sent until [`run`](Dissemination::run) is polled.
+    ///
+    /// A node holds its values until just before the hub's next round, so that they share a message. A crash loses the
+    /// values that it holds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
+        Self::with_sending(cx, windows, Sending::BeforeEachRound)
+    }
+
+    /// Like [`new`](Dissemination::new), but a node sends each value to the hub at once, in a message of its own.
+    pub fn eager(cx: &Context, windows: Windows) -> Self {
+        Self::with_sending(cx, windows, Sending::AtOnce)
+    }
+
+    fn with_sending(cx: &Context, windows: Windows, sending: Sending) -> Self {
         let nodes = cx.nodes();
         let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
         let origin = Origin {
             node: me,
             incarnation: cx.rng().random(),
         };
-        let replica = Replica::new(origin, nodes.len(), windows, Instant::now());
+        let replica = Replica::new(origin, nodes.len(), windows, sending, Instant::now());
         Self {
             cx: cx.clone(),
             replica: RefCell::new(replica),

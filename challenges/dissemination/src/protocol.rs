@@ -4,7 +4,6 @@ use tokio::time::Instant;
 
 use crate::gossip::Batch;
 use crate::logs::{Item, Vector};
-use crate::star::Sample;
 use crate::state::State;
 
 /// A state machine that decides when a node sends its values, and to whom, as long as nothing goes wrong.
@@ -30,6 +29,4 @@ pub(crate) struct Arrival<'a> {
     /// How far the message's values reach in each log.
     pub(crate) carried: Vector,
     pub(crate) has_new_values: bool,
-    /// The round trip that the message completes, unless it was late.
-    pub(crate) sample: Option<Sample>,
 }

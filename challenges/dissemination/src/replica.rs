@@ -13,7 +13,7 @@ use crate::reassembly::Reassembly;
 use crate::repair::Repair;
 use crate::rtt::Rtt;
 use crate::scale::GroupHub;
-use crate::star::{Hub, Leaf, Link, Star};
+use crate::star::{Hub, Leaf, Link, Sending, Star};
 use crate::state::State;
 use crate::windows::Windows;
 
@@ -30,7 +30,13 @@ pub(crate) struct Replica<T: Item> {
 }
 
 impl<T: Item> Replica<T> {
-    pub(crate) fn new(origin: Origin, node_count: usize, windows: Windows, now: Instant) -> Self {
+    pub(crate) fn new(
+        origin: Origin,
+        node_count: usize,
+        windows: Windows,
+        sending: Sending,
+        now: Instant,
+    ) -> Self {
         let me = origin.node;
         let round = windows.round;
         let layout = Layout::new(node_count);
@@ -55,13 +61,13 @@ impl<T: Item> Replica<T> {
         };
         let protocol: Box<dyn Protocol<T>> = match windows.direct {
             Some(window) => {
-                let star = star(hub, leaves, round, now);
+                let star = star(hub, leaves, round, sending, now);
                 Box::new(Direct::new(star, origin, node_count, window))
             }
             None if has_groups && layout.group(me).start == me => {
-                Box::new(GroupHub::new(me, layout, round, now))
+                Box::new(GroupHub::new(me, layout, round, sending, now))
             }
-            None => Box::new(star(hub, leaves, round, now)),
+            None => Box::new(star(hub, leaves, round, sending, now)),
         };
         Self {
             origin,
@@ -109,16 +115,16 @@ impl<T: Item> Replica<T> {
         } else {
             None
         };
-        let sample = link
-            .zip(head)
-            .and_then(|(link, head)| link.receive(head, &carried, &state.logs, now))
-            .filter(|sample| state.rtt.add(sample.rtt, now));
+        if let Some((link, head)) = link.zip(head)
+            && let Some(rtt) = link.receive(head, &carried, &state.logs, now)
+        {
+            state.rtt.add(rtt, now);
+        }
         let arrival = Arrival {
             from,
             head,
             carried,
             has_new_values: !values.is_empty(),
-            sample,
         };
         self.protocol.on_arrival(&arrival, state, now);
         values
@@ -149,9 +155,15 @@ impl<T: Item> Replica<T> {
     }
 }
 
-fn star(hub: Option<usize>, leaves: Vec<usize>, round: Duration, now: Instant) -> Star {
+fn star(
+    hub: Option<usize>,
+    leaves: Vec<usize>,
+    round: Duration,
+    sending: Sending,
+    now: Instant,
+) -> Star {
     match hub {
         Some(hub) => Star::Leaf(Leaf::new(hub, round)),
-        None => Star::Hub(Hub::new(leaves, round, now)),
+        None => Star::Hub(Hub::new(leaves, round, sending, now)),
     }
 }

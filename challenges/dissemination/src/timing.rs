@@ -2,11 +2,6 @@
 
 use std::time::Duration;
 
-/// How late a process on an idle machine may run. A leaf sends its values at least this long before it has to.
-///
-/// With less, values miss their round. With more, fewer values share a message.
-pub(crate) const MARGIN: Duration = Duration::from_millis(8);
-
 /// How late a process on a busy machine may run. No reply counts as overdue before it is this late.
 ///
 /// With less, a busy machine makes leaves turn to their peers. With more, they do so later in a fault.
@@ -44,10 +39,6 @@ const MIN_RETRY: Duration = Duration::from_millis(800);
 /// The longest interval between those retries, which bounds the recovery from a long outage.
 const MAX_RETRY: Duration = Duration::from_secs(10);
 
-/// The longest round interval that counts as short. A value that misses a short round loses so little time that no
-/// message is spent to prevent it.
-pub(crate) const SHORT_ROUND: Duration = Duration::from_millis(100);
-
 /// The mean time between two offers in a small cluster, counting those of all nodes.
 ///
 /// With less, offers are a large part of a small cluster's messages. With more, a value whose loss no node has noticed
@@ -68,6 +59,13 @@ pub(crate) const TRANSIT: Duration = Duration::from_secs(1);
 /// noticed soon after it ends, and a long one costs few messages.
 pub(crate) fn backoff(silence: Duration) -> Duration {
     (silence / 20).clamp(MIN_RETRY, MAX_RETRY)
+}
+
+/// Returns how much earlier than necessary a leaf sends the values that it holds.
+///
+/// With less, a busy machine makes values miss their round. With more, every value waits longer.
+pub(crate) fn holding_margin(round: Duration) -> Duration {
+    (round / 4).min(SLACK)
 }
 
 /// Returns `duration` in whole milliseconds, the unit of all times in a message.

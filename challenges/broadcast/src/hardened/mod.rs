@@ -4,7 +4,7 @@
 //! piggybacked on the batches, and a node that the hub does not serve in time exchanges values with its peers.
 //!
 //! This protocol lives in the [`dissemination`] crate, because other challenges need it too. This module stores the
-//! values and replies to clients. `FAILOVER.md` builds the same ideas in one file, and ends with a map of that crate.
+//! values and replies to clients. `FAILOVER.md` builds the main ideas in one file, and ends with a map of that crate.
 
 pub(crate) mod values;
 
@@ -49,9 +49,15 @@ pub struct Broadcast {
 impl Broadcast {
     /// Creates a node. `windows` limits how long the node may delay a value in order to batch it with other values.
     pub fn new(cx: &Context, windows: Windows) -> Self {
+        // Only in a longer round does a leaf get enough values that holding them back saves many messages.
+        let dissemination = if windows.round > Windows::balanced().round {
+            Dissemination::new(cx, windows)
+        } else {
+            Dissemination::eager(cx, windows)
+        };
         Self {
             values: RefCell::default(),
-            dissemination: Dissemination::new(cx, windows),
+            dissemination,
         }
     }
 }

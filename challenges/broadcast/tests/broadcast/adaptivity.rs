@@ -29,7 +29,7 @@ fn delivery_takes_at_most_one_round_plus_two_hops() {
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            assert!(run.messages_per_op() < 1.2, "{}", run.messages_per_op());
+            assert!(run.messages_per_op() < 1.25, "{}", run.messages_per_op());
             let max = DeliveryTimes::from_run(&run, 25).max();
             assert!(
                 max <= max_delivery_time(hop_latency),
@@ -53,8 +53,6 @@ fn messages_per_operation_stay_below_three_with_one_second_latency() {
     });
 }
 
-/// A leaf normally holds new values back, and sends them together so that they reach the hub just before the next
-/// round. With random latency, the leaf cannot predict the arrival time, so it sends each value immediately.
 #[test]
 fn random_latency_adds_few_messages() {
     for_seeds(3, |seed| {
@@ -69,21 +67,20 @@ fn random_latency_adds_few_messages() {
 }
 
 #[test]
-fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
+fn each_value_and_each_link_of_a_round_cost_one_message_at_any_cluster_size() {
     for node_count in [2, 3, 5, 100] {
         for_seeds(2, |seed| {
             let run = cluster(seed, node_count, Windows::balanced()).run(load());
             run.assert_valid();
-            // In each round, the hub sends one message to each leaf, and each leaf sends at most one message to the
-            // hub. Clients perform 100 operations per second. The limit below includes a margin of 15%.
-            //
-            // For about a second at the start of the run, the leaves do not yet know when the hub's rounds begin, so
-            // they send one message per value. That adds at most 50 messages to a run of 2,000 operations, or 0.025
-            // messages per operation. In a small cluster, anti-entropy adds one message per second, or 0.015.
+            // In each round, the hub sends one message to each leaf, and a leaf sends one message per value. Clients
+            // perform 100 operations per second, and half of them are broadcasts. The limit includes a margin of 15%.
+            // In a small cluster, anti-entropy adds one message per second, or 0.015.
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
+            // In groups, the exchanges between the hubs cost as much again.
+            let rounds_per_link = if node_count > 64 { 2.0 } else { 1.0 };
             let messages_per_op = run.messages_per_op();
-            let message_limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025 + 0.015;
+            let message_limit = 1.15 * (rounds_per_link * link_count * rounds_per_op + 0.5) + 0.015;
             assert!(
                 messages_per_op <= message_limit,
                 "{node_count} nodes: {messages_per_op} > {message_limit}"

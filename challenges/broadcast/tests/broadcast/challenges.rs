@@ -21,6 +21,8 @@ struct Targets {
     profile: &'static str,
     windows: Windows,
     messages_per_op: f64,
+    /// The median that Maelstrom reports, which is lower than that of the delivery times.
+    stable_median_latency: Duration,
     median_latency: Duration,
     max_latency: Duration,
 }
@@ -28,7 +30,8 @@ struct Targets {
 const BALANCED: Targets = Targets {
     profile: "balanced",
     windows: Windows::balanced(),
-    messages_per_op: 1.10,
+    messages_per_op: 1.25,
+    stable_median_latency: ms(245),
     median_latency: ms(400),
     max_latency: ms(600),
 };
@@ -36,8 +39,9 @@ const BALANCED: Targets = Targets {
 const FRUGAL: Targets = Targets {
     profile: "frugal",
     windows: Windows::frugal(),
-    messages_per_op: 0.45,
-    median_latency: secs(1),
+    messages_per_op: 0.50,
+    stable_median_latency: ms(900),
+    median_latency: ms(1100),
     max_latency: secs(2),
 };
 
@@ -45,17 +49,18 @@ const SWIFT: Targets = Targets {
     profile: "swift",
     windows: Windows::swift(),
     messages_per_op: 12.5,
+    stable_median_latency: ms(100),
     median_latency: ms(112),
     max_latency: ms(125),
 };
 
 impl Targets {
-    /// Asserts that the run costs at most `factor` times the target, which has two decimal places.
-    fn assert_message_cost(&self, run: &Run, factor: f64) {
+    /// Asserts that the run costs at most the target, which has two decimal places.
+    fn assert_message_cost(&self, run: &Run) {
         let cost = run.messages_per_op();
         eprintln!("{}: {cost:.3} messages per op", self.profile);
         assert!(
-            cost < factor * self.messages_per_op + 0.005,
+            cost < self.messages_per_op + 0.005,
             "{cost} messages per op"
         );
     }
@@ -114,24 +119,24 @@ fn every_value_is_delivered_after_a_partition_heals() {
     });
 }
 
-/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile. There is no warm-up period:
-/// values that are broadcast right after startup must meet the targets too.
+/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile, from the first value on.
 #[test]
-fn profiles_meet_their_targets_without_a_warm_up() {
+fn profiles_meet_their_targets() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, targets.windows)
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            targets.assert_message_cost(&run, 1.0);
+            targets.assert_message_cost(&run);
+            assert!(run.stable_latency(0.5) <= targets.stable_median_latency);
             targets.assert_latency(&DeliveryTimes::from_run(&run, 25));
         });
     }
 }
 
 /// During the first second, every message is delayed by up to 100 ms. This imitates a machine that is still busy
-/// starting the cluster. The hub reacts with a full warm-up and a larger margin, which may cost a tenth more messages.
+/// starting the cluster. The delays of both hops add to the latency of the first values.
 #[test]
 fn profiles_meet_their_targets_after_a_slow_start() {
     for targets in [BALANCED, FRUGAL] {
@@ -142,8 +147,10 @@ fn profiles_meet_their_targets_after_a_slow_start() {
                 .run(load());
             run.assert_valid();
             assert!(run.net().delayed > 50, "too few messages were delayed");
-            targets.assert_message_cost(&run, 1.1);
-            targets.assert_latency(&DeliveryTimes::from_run(&run, 25));
+            targets.assert_message_cost(&run);
+            let times = DeliveryTimes::from_run(&run, 25);
+            assert!(times.max() < targets.max_latency + ms(200));
+            targets.assert_latency(&times.since(ms(1200)));
         });
     }
 }

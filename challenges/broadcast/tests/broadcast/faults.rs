@@ -39,10 +39,11 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                 let catch_up_time = times.catch_up_time(secs(12));
                 assert!(catch_up_time < limit, "{kind:?}: {catch_up_time:?}");
                 // After catching up, the cluster delivers as fast as before the partition. The bound is one round, plus
-                // two hops of 100 ms, plus a margin of 15 ms.
+                // two hops of 100 ms, plus 15 ms. A leaf of `frugal` adds its margin of 150 ms.
+                let margin = if windows == Windows::frugal() { 150 } else { 0 };
                 let max_latency = times.since(secs(12) + limit).max();
                 assert!(
-                    max_latency < windows.round + ms(215),
+                    max_latency < windows.round + ms(215 + margin),
                     "{kind:?}: {max_latency:?}"
                 );
                 // One-way partitions are exempt from this check. Such a partition may cut only an unused link between

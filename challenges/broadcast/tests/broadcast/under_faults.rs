@@ -61,3 +61,36 @@ fn pause_of_the_hub_and_of_the_next_five_nodes() {
         });
     }
 }
+
+/// The stranded nodes all have the same partner, so each pause makes all of them look for another.
+#[test]
+fn pauses_one_after_another() {
+    for_seeds(2, |seed| {
+        let gap = ms(500 + seed.derive("gap").0 % 2000);
+        let mut simulation = cluster(seed, 25, Windows::balanced());
+        for node in 0..6 {
+            let from = secs(2) + gap * node as u32;
+            simulation = simulation.nemesis(Pause::of(Target::Node(node)).between(from, secs(19)));
+        }
+        let run = simulation.run(load());
+        assert_eq!(run.pauses(), 6);
+        assert_within(&format!("paused {gap:?} apart"), &run, secs(3), 8.0);
+    });
+}
+
+/// Each outage that the leaves notice makes all of them ping each other.
+#[test]
+fn hub_that_comes_and_goes() {
+    for_seeds(2, |seed| {
+        let period = ms(1000 + seed.derive("period").0 % 2000);
+        let mut simulation = cluster(seed, 25, Windows::balanced());
+        let starts = (1..).map(|turn| period * turn);
+        for from in starts.take_while(|&from| from < secs(19)) {
+            let pause = Pause::of(Target::Node(0)).between(from, from + period * 2 / 3);
+            simulation = simulation.nemesis(pause);
+        }
+        let run = simulation.run(load());
+        assert!(run.pauses() >= 6);
+        assert_within(&format!("paused every {period:?}"), &run, secs(3), 15.0);
+    });
+}

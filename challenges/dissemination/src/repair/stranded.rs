@@ -7,6 +7,9 @@
 //!   The nodes on one side of a partition choose the same partner, so a value reaches them all in two turns.
 //! - The other peer changes every turn. It connects nodes that have different partners, and finds the end of a fault.
 //!
+//! The hub may be slow and still receive. A node that has no better partner than itself therefore also sends the hub the
+//! values of each turn.
+//!
 //! If the partner fails too, the node pings everybody again. Without a partner it repeats that while the cluster is quiet,
 //! because an idle peer would not notice a fault, and so would never ping this node.
 
@@ -16,12 +19,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::requests::{Kind, Requests};
+use crate::gossip::Gossip;
 use crate::logs::Item;
 use crate::state::State;
 use crate::timing::{ACTIVE, GOSSIP_INTERVAL, backoff};
 
 /// The state of a stranded node.
 pub(super) struct Stranded {
+    me: usize,
     partner: Option<Candidate>,
     /// Whether the next turn pings all peers.
     pings_all: bool,
@@ -44,6 +49,7 @@ impl Stranded {
     /// Creates the state of node `me`, whose hub may lack the values after `shared_version`.
     pub(super) fn new(me: usize, shared_version: u64, now: Instant) -> Self {
         Self {
+            me,
             partner: None,
             pings_all: true,
             position: me,
@@ -131,6 +137,16 @@ impl Stranded {
             if !requests.is_waiting_for(peer) {
                 requests.ask(peer, kind, runs.clone(), state, now);
             }
+        }
+        let itself = Candidate {
+            is_served: false,
+            node: Reverse(self.me),
+        };
+        if let Some(hub) = state.hub
+            && self.partner < Some(itself)
+            && !runs.is_empty()
+        {
+            state.outbox.push((hub, Gossip::of(runs)));
         }
     }
 }

@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::gossip::Schedule;
-use crate::timing::MARGIN;
+/// How long a hub waits for the exchanged values beyond one hop, because a process can run late.
+///
+/// With less, values miss their round. With more, every value waits longer.
+const MARGIN: Duration = Duration::from_millis(8);
 
 /// The times of the exchanges, which are those of the root's rounds to the other hubs.
 #[derive(Clone, Copy, Debug)]
@@ -24,17 +26,17 @@ pub(super) struct Beat {
 }
 
 impl Beat {
-    /// Derives the beat from a schedule of the root. `age` is how long ago the root sent it, and `hop` is the one-way
-    /// delay between hubs.
+    /// Derives the beat from the time until the root's `next` round. `age` is how long ago the root announced it, and
+    /// `hop` is the one-way delay between hubs.
     pub(super) fn new(
-        schedule: Schedule,
+        next: Duration,
         age: Duration,
         hop: Duration,
         interval: Duration,
         now: Instant,
     ) -> Self {
-        let lead = hop + MARGIN + Duration::from_millis(schedule.jitter);
-        let round_at = now + (Duration::from_millis(schedule.next) + lead).saturating_sub(age);
+        let lead = hop + MARGIN;
+        let round_at = now + (next + lead).saturating_sub(age);
         Self {
             round_at,
             lead,
@@ -71,11 +73,7 @@ mod tests {
     #[test]
     fn rounds_follow_exchanges_by_one_hop_plus_the_margin() {
         let now = Instant::now();
-        let schedule = Schedule {
-            next: 400,
-            jitter: 0,
-        };
-        let beat = Beat::new(schedule, ms(100), ms(100), ms(400), now);
+        let beat = Beat::new(ms(400), ms(100), ms(100), ms(400), now);
         assert_eq!(beat.exchange_at(now), now + ms(300));
         assert_eq!(beat.exchange_at(now + ms(301)), now + ms(700));
         assert_eq!(beat.round_at(now), now + ms(8));

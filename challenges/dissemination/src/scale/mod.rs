@@ -13,13 +13,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::gossip::{Gossip, Schedule};
+use crate::gossip::Gossip;
 use crate::layout::Layout;
 use crate::logs::Item;
 use crate::protocol::{Arrival, Protocol};
-use crate::star::{Hub, Leaf, Star};
+use crate::star::{Hub, Leaf, Sending, Star};
 use crate::state::State;
-use crate::timing::to_ms;
 use beat::Beat;
 
 const ROOT: usize = 0;
@@ -40,10 +39,22 @@ pub(crate) struct GroupHub {
 }
 
 impl GroupHub {
-    pub(crate) fn new(me: usize, layout: Layout, interval: Duration, now: Instant) -> Self {
+    pub(crate) fn new(
+        me: usize,
+        layout: Layout,
+        interval: Duration,
+        sending: Sending,
+        now: Instant,
+    ) -> Self {
         let hubs = if me == ROOT {
             let other_hubs = layout.column(ROOT).skip(1).collect();
-            Star::Hub(Hub::new(other_hubs, interval, now))
+            // The other hubs derive the beat from the announcements.
+            Star::Hub(Hub::new(
+                other_hubs,
+                interval,
+                Sending::BeforeEachRound,
+                now,
+            ))
         } else {
             Star::Leaf(Leaf::new(ROOT, interval))
         };
@@ -51,7 +62,7 @@ impl GroupHub {
             me,
             layout,
             interval,
-            group: Hub::new(layout.group(me).skip(1).collect(), interval, now),
+            group: Hub::new(layout.group(me).skip(1).collect(), interval, sending, now),
             hubs,
             beat: None,
             pending_since: None,
@@ -60,19 +71,19 @@ impl GroupHub {
         }
     }
 
-    /// Derives the beat from a schedule that the root has just sent, or that this node has just received from it.
-    fn update_beat<T: Item>(&mut self, schedule: Option<Schedule>, state: &State<T>, now: Instant) {
+    /// Derives the beat from an announcement that the root has just sent, or that this node has just received from it.
+    fn update_beat<T: Item>(&mut self, next: Option<Duration>, state: &State<T>, now: Instant) {
         let other_hubs = self.layout.column(ROOT).filter(|&hub| hub != self.me);
         let rtt = other_hubs
             .filter_map(|hub| state.links.get(&hub)?.usual_rtt())
             .min();
-        if let (Some(schedule), Some(rtt)) = (schedule, rtt) {
+        if let (Some(next), Some(rtt)) = (next, rtt) {
             let age = if self.me == ROOT {
                 Duration::ZERO
             } else {
                 rtt / 2
             };
-            self.beat = Some(Beat::new(schedule, age, rtt / 2, self.interval, now));
+            self.beat = Some(Beat::new(next, age, rtt / 2, self.interval, now));
         }
     }
 
@@ -113,8 +124,8 @@ impl GroupHub {
         self.last_exchange_at = Some(now);
     }
 
-    /// Sends the group its round if one is due. If the hubs have a common beat, the rounds follow the exchanges, and the
-    /// leaves aim for the exchanges.
+    /// Sends the group its round if one is due. If the hubs have a common beat, the rounds follow the exchanges, and
+    /// leaves that hold values aim for the exchanges.
     fn poll_group<T: Item>(&mut self, state: &mut State<T>, now: Instant) {
         let beat = self.beat;
         if let Some(beat) = beat {
@@ -123,10 +134,7 @@ impl GroupHub {
                 .rounds
                 .reschedule(|last_at| beat.round_at(last_at + gap));
         }
-        let aim_for_exchange = |schedule: Schedule| Schedule {
-            next: beat.map_or(schedule.next, |beat| to_ms(beat.exchange_at(now) - now)),
-            ..schedule
-        };
+        let aim_for_exchange = |next| beat.map_or(next, |beat| beat.exchange_at(now) - now);
         self.group.poll(aim_for_exchange, state, now);
     }
 
@@ -142,24 +150,20 @@ impl<T: Item> Protocol<T> for GroupHub {
         self.pending_since.get_or_insert(now);
     }
 
-    /// A value's wait ends at the exchange and not at a round, so there are no extra rounds, and `due_in` is ignored.
     fn on_arrival(&mut self, arrival: &Arrival, state: &State<T>, now: Instant) {
         let senders_group = self.layout.group(arrival.from);
         if senders_group.contains(&self.me) {
-            self.group.record_sample(arrival.sample);
             if arrival.has_new_values {
                 self.on_new_values(state, now);
             }
         } else if arrival.from == ROOT {
-            self.update_beat(arrival.head.and_then(|head| head.schedule), state, now);
+            let next = arrival.head.and_then(|head| head.next);
+            self.update_beat(next.map(Duration::from_millis), state, now);
         } else {
             for (origin, upto) in arrival.carried.entries() {
                 if senders_group.contains(&origin.node) {
                     self.hubs.bypassed().raise(origin, upto);
                 }
-            }
-            if let Star::Hub(root) = &mut self.hubs {
-                root.record_sample(arrival.sample);
             }
         }
     }
@@ -170,8 +174,8 @@ impl<T: Item> Protocol<T> for GroupHub {
             self.exchange(state, now);
         }
         if let Star::Hub(root) = &mut self.hubs {
-            let schedule = root.poll(|schedule| schedule, state, now);
-            self.update_beat(schedule, state, now);
+            let next = root.poll(|next| next, state, now);
+            self.update_beat(next, state, now);
         } else {
             self.hubs.poll(state, now);
         }

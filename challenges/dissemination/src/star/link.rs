@@ -75,14 +75,6 @@ struct Unacked {
     version: u64,
 }
 
-/// A measured round trip on a link.
-#[derive(Clone, Copy)]
-pub(crate) struct Sample {
-    pub(crate) rtt: Duration,
-    /// How far it exceeds the usual one.
-    pub(crate) deviation: Duration,
-}
-
 impl Link {
     pub(crate) fn new(is_to_hub: bool, interval: Duration, now: Instant) -> Self {
         Self {
@@ -113,10 +105,10 @@ impl Link {
     // Sending
 
     /// Returns the next batch, with the values that the peer lacks. It only lists those in `bypassed`, which reach the
-    /// peer by another route, and those that do not fit. `head` has the fields of the schedule.
+    /// peer by another route, and those that do not fit. `next` is the time until the next round, if the hub announces it.
     pub(crate) fn send<T: Item>(
         &mut self,
-        head: Batch,
+        next: Option<Duration>,
         bypassed: &Vector,
         logs: &Logs<T>,
         now: Instant,
@@ -163,7 +155,7 @@ impl Link {
             ack: wants_ack,
             have,
             idle: !has_values && !self.is_to_hub,
-            ..head
+            next: next.map(to_ms),
         })
     }
 
@@ -210,7 +202,7 @@ impl Link {
         carried: &Vector,
         logs: &Logs<T>,
         now: Instant,
-    ) -> Option<Sample> {
+    ) -> Option<Duration> {
         self.known.merge(carried);
         self.known.merge(&head.have);
         if !self.has_unsent_values(logs) {
@@ -261,7 +253,7 @@ impl Link {
     }
 
     /// Records that the peer received the batch with this timestamp, `held_ms` before it replied.
-    fn record_echo(&mut self, timestamp: u64, held_ms: u64, now: Instant) -> Option<Sample> {
+    fn record_echo(&mut self, timestamp: u64, held_ms: u64, now: Instant) -> Option<Duration> {
         let elapsed_ms = to_ms(now - self.started_at).saturating_sub(timestamp);
         // An echo that the peer has held for longer than that is meant for this node's previous process.
         let is_own = timestamp <= self.last_timestamp && held_ms <= elapsed_ms + to_ms(SLACK);
@@ -271,10 +263,9 @@ impl Link {
         self.last_echo = timestamp;
         self.unacked.retain(|batch| batch.timestamp > timestamp);
         let rtt = Duration::from_millis(elapsed_ms.saturating_sub(held_ms));
-        let deviation = rtt.saturating_sub(self.usual_rtt().unwrap_or(rtt));
         self.recent_rtts.push_front(rtt);
         self.recent_rtts.truncate(RECENT_SAMPLES);
-        Some(Sample { rtt, deviation })
+        Some(rtt)
     }
 
     /// Returns the shortest recent round trip, which is the one least affected by a busy machine.

@@ -2,7 +2,7 @@
 //!
 //! A value takes this path:
 //!
-//! 1. Its [`Leaf`] holds it until just before the hub's next round ([`uplink`]), and then sends it.
+//! 1. Its [`Leaf`] sends it at once, or holds it until just before the hub's next round ([`uplink`]).
 //! 2. The [`Hub`] adds it to its logs, and passes it on in that round ([`rounds`]).
 //! 3. The other leaves add it to their logs.
 //!
@@ -17,14 +17,19 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::gossip::{Batch, Schedule};
 use crate::logs::{Item, Vector};
 use crate::protocol::{Arrival, Protocol};
 use crate::state::State;
-use crate::timing::to_ms;
-pub(crate) use link::{Link, Sample};
+pub(crate) use link::Link;
 use rounds::Rounds;
 use uplink::{Timetable, Uplink};
+
+/// When leaves send their values. The hub decides that, by announcing its rounds or not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sending {
+    AtOnce,
+    BeforeEachRound,
+}
 
 /// A node's part in one star.
 pub(crate) enum Star {
@@ -52,24 +57,14 @@ impl<T: Item> Protocol<T> for Star {
     }
 
     fn on_arrival(&mut self, arrival: &Arrival, state: &State<T>, now: Instant) {
-        let Some(head) = arrival.head else {
-            return;
-        };
-        match self {
-            Self::Hub(hub) => {
-                hub.record_sample(arrival.sample);
-                if arrival.has_new_values {
-                    let due_in = head.due_in.map(Duration::from_millis);
-                    hub.rounds.hurry(due_in, now);
-                }
-            }
-            Self::Leaf(leaf) => leaf.update_timetable(head.schedule, state, now),
+        if let (Self::Leaf(leaf), Some(head)) = (self, arrival.head) {
+            leaf.update_timetable(head.next.map(Duration::from_millis), state, now);
         }
     }
 
     fn poll(&mut self, state: &mut State<T>, now: Instant) {
         match self {
-            Self::Hub(hub) => _ = hub.poll(|schedule| schedule, state, now),
+            Self::Hub(hub) => _ = hub.poll(|next| next, state, now),
             Self::Leaf(leaf) => leaf.poll(state, now),
         }
     }
@@ -86,25 +81,25 @@ impl<T: Item> Protocol<T> for Star {
 pub(crate) struct Hub {
     leaves: Vec<usize>,
     pub(crate) rounds: Rounds,
+    sending: Sending,
     /// The version of the logs at the last round.
     round_version: u64,
     bypassed: Vector,
 }
 
 impl Hub {
-    pub(crate) fn new(leaves: Vec<usize>, interval: Duration, now: Instant) -> Self {
+    pub(crate) fn new(
+        leaves: Vec<usize>,
+        interval: Duration,
+        sending: Sending,
+        now: Instant,
+    ) -> Self {
         Self {
             leaves,
             rounds: Rounds::new(interval, now),
+            sending,
             round_version: 0,
             bypassed: Vector::default(),
-        }
-    }
-
-    /// Records a round trip to a leaf. These decide the announced jitter.
-    pub(crate) fn record_sample(&mut self, sample: Option<Sample>) {
-        if let Some(sample) = sample {
-            self.rounds.record_rtt(sample);
         }
     }
 
@@ -116,13 +111,13 @@ impl Hub {
             .then(|| self.rounds.due_at())
     }
 
-    /// Sends a round if one is due, and returns the schedule that it has announced. `adjust` may change that schedule.
+    /// Sends a round if one is due, and returns the time until the next that it has announced. `adjust` may change that time.
     pub(crate) fn poll<T: Item>(
         &mut self,
-        adjust: impl FnOnce(Schedule) -> Schedule,
+        adjust: impl FnOnce(Duration) -> Duration,
         state: &mut State<T>,
         now: Instant,
-    ) -> Option<Schedule> {
+    ) -> Option<Duration> {
         self.next_round_at(state).filter(|&at| at <= now)?;
         // A round without new values only tells the leaves that the hub is idle. The next value need not wait for it.
         let has_values = |leaf| state.links[leaf].has_unsent_values(&state.logs);
@@ -130,19 +125,18 @@ impl Hub {
             self.round_version = state.logs.version();
             self.rounds.depart(now);
         }
-        let schedule = self.rounds.schedule(now).map(adjust);
+        let next = match self.sending {
+            Sending::AtOnce => None,
+            Sending::BeforeEachRound => self.rounds.next_in(now).map(adjust),
+        };
         for &leaf in &self.leaves {
             let link = state.links.get_mut(&leaf).expect("a leaf has a link");
             if link.needs_round(&state.logs) {
-                let head = Batch {
-                    schedule,
-                    ..Batch::default()
-                };
-                let message = link.send(head, &self.bypassed, &state.logs, now);
+                let message = link.send(next, &self.bypassed, &state.logs, now);
                 state.outbox.push((leaf, message));
             }
         }
-        schedule
+        next
     }
 }
 
@@ -167,14 +161,14 @@ impl Leaf {
 
     fn update_timetable<T: Item>(
         &mut self,
-        schedule: Option<Schedule>,
+        next: Option<Duration>,
         state: &State<T>,
         now: Instant,
     ) {
         let rtt = state.links[&self.hub].usual_rtt();
-        let timetable = schedule.zip(rtt).map(|(schedule, rtt)| Timetable {
-            schedule,
+        let timetable = next.zip(rtt).map(|(next_round_in, rtt)| Timetable {
             received_at: now,
+            next_round_in,
             interval: self.interval,
             rtt,
         });
@@ -198,18 +192,13 @@ impl Leaf {
 
     /// Sends the hub the values that it lacks, or else an acknowledgement if one is due.
     pub(crate) fn send<T: Item>(&mut self, state: &mut State<T>, now: Instant) {
-        let waited = self.uplink.release(now);
+        self.uplink.release();
         let link = state.links.get_mut(&self.hub).expect("the hub has a link");
         let is_ack_due = link.ack_due_at().is_some_and(|at| at <= now);
         if state.is_stranded || !(is_ack_due || link.has_unsent_values(&state.logs)) {
             return;
         }
-        let head = Batch {
-            // A value may wait for one interval in total.
-            due_in: (to_ms(waited) > 0).then(|| to_ms(self.interval.saturating_sub(waited))),
-            ..Batch::default()
-        };
-        let message = link.send(head, &self.bypassed, &state.logs, now);
+        let message = link.send(None, &self.bypassed, &state.logs, now);
         state.outbox.push((self.hub, message));
     }
 }

@@ -9,8 +9,9 @@ use test_support::search::{self, Bound, Trial};
 
 use super::*;
 use crate::layout::MAX_STAR_SIZE;
+use crate::timing::holding_margin;
 
-/// Broadcast's profiles, and the rounds of txn-rw-register. Those of g-set and pn-counter are close to `balanced`.
+/// Broadcast's profiles, and the rounds of txn-rw-register.
 const PROFILES: [Windows; 4] = [
     Windows::balanced(),
     Windows::frugal(),
@@ -72,12 +73,19 @@ fn write_count(trial: &Trial, duration: Duration) -> usize {
     (trial.conditions.rate / 2.0 * duration.as_secs_f64()).round() as usize
 }
 
-/// Returns the time that a value loses if it misses its round. An extra round makes up for that, unless rounds are short.
-fn missed_round(round: Duration) -> Duration {
-    if round <= ms(100) {
-        round
-    } else {
-        Duration::ZERO
+/// Returns the time that a leaf's margin adds to the latency.
+fn margin(windows: Windows) -> Duration {
+    match sending(windows) {
+        Sending::AtOnce => Duration::ZERO,
+        Sending::BeforeEachRound => holding_margin(windows.round),
+    }
+}
+
+/// Returns how long a value can be held for a round that an idle hub does not send, and then wait at the hub as well.
+fn wait_for_idle_hub(windows: Windows, hop: Duration) -> Duration {
+    match sending(windows) {
+        Sending::AtOnce => Duration::ZERO,
+        Sending::BeforeEachRound => margin(windows) + 2 * hop,
     }
 }
 
@@ -294,10 +302,11 @@ fn latency_and_overhead_at_any_load() {
     search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         let round = cluster.windows.round;
         let hop = cluster.hop;
+        let held = wait_for_idle_hub(cluster.windows, hop);
         let bound = match cluster.windows.direct {
             Some(window) => window + hop,
-            None if cluster.has_groups() => 3 * round + missed_round(round) + 3 * hop,
-            None => round + missed_round(round) + 2 * hop,
+            None if cluster.has_groups() => 3 * round + held + 3 * hop,
+            None => round + held + 2 * hop,
         } + ms(25);
         let start = cluster.now;
         cluster.write_for(Duration::ZERO, 1, &[]);
@@ -334,8 +343,8 @@ fn latency_and_load_of_busy_groups() {
     let profiles = [PROFILES[0], PROFILES[1], PROFILES[3]];
     search(3, &profiles, &[GROUPED], |cluster, trial| {
         let round = cluster.windows.round;
-        let warm_up_rounds = 2 + to_ms(secs(2)).div_ceil(to_ms(round)) as u32;
-        cluster.write_for(round * warm_up_rounds, 20 * warm_up_rounds as usize, &[]);
+        let settling_rounds = 2 + to_ms(secs(2)).div_ceil(to_ms(round)) as u32;
+        cluster.write_for(round * settling_rounds, 20 * settling_rounds as usize, &[]);
         let start = cluster.now;
         cluster.message_counts_by_node.fill(0);
         cluster.write_for(round * 10, 200, &[]);
@@ -348,7 +357,7 @@ fn latency_and_load_of_busy_groups() {
             *busiest as usize / 10 <= 4 * cluster.group_size(),
             "{busiest} messages in ten rounds: {trial}"
         );
-        let bound = round + missed_round(round) + 3 * cluster.hop + ms(20);
+        let bound = round + margin(cluster.windows) + 3 * cluster.hop + ms(20);
         cluster.assert_latency(trial, start, bound, &[]);
     });
 }
@@ -387,6 +396,63 @@ fn latency_while_the_hub_and_any_other_nodes_are_dead() {
 }
 
 #[test]
+fn latency_while_nodes_die_one_after_another() {
+    search(6, &PROFILES[..1], &[8..=25], |cluster, trial| {
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
+        let start = cluster.now;
+        let down = Vec::from_iter(0..6);
+        cluster.write_for(Duration::ZERO, 1, &down);
+        for count in 1..=down.len() {
+            cluster.restart_and_disconnect(&[], &down[..count]);
+            let gap = ms(cluster.rng.random_range(500..2500));
+            cluster.write_for(gap, write_count(trial, gap), &down);
+        }
+        cluster.assert_latency(trial, start, DURING_FAULT + secs(1), &down);
+    });
+}
+
+#[test]
+fn recovery_from_partitions_that_come_and_go() {
+    search(3, &PROFILES, &[SMALL, 8..=25], |cluster, trial| {
+        let side = cluster.random_nodes();
+        for _ in 0..5 {
+            for side in [Vec::new(), side.clone()] {
+                cluster.partition(side);
+                let duration = ms(cluster.rng.random_range(200..2000));
+                cluster.write_for(duration, 1 + write_count(trial, duration), &[]);
+            }
+        }
+        cluster.partition(Vec::new());
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
+    });
+}
+
+#[test]
+fn latency_while_the_hub_is_slow() {
+    search(6, &PROFILES, &[SMALL, 8..=25], |cluster, trial| {
+        cluster.write_for(secs(2), write_count(trial, secs(2)), &[]);
+        cluster.assert_catches_up_within(trial, RECOVERY, &[]);
+        cluster.delays[0] = ms(cluster.rng.random_range(300..5000));
+        let start = cluster.now;
+        // The hub's own values are as late as its messages, so only the leaves write.
+        cluster.write_for(Duration::ZERO, 1, &[0]);
+        cluster.write_for(secs(5), write_count(trial, secs(5)), &[0]);
+        cluster.run_for(fault_bound(cluster.windows));
+        let arrivals = cluster.received[0].iter().zip(&cluster.received_at[0]);
+        let latencies = Vec::from_iter(arrivals.filter_map(|((_, value), &at)| {
+            let published_at = cluster.published_at[*value as usize - 1];
+            (published_at >= start).then(|| at - published_at)
+        }));
+        assert!(
+            latencies.len() > write_count(trial, secs(5)),
+            "the hub lacks a value: {trial}"
+        );
+        let worst = latencies.into_iter().max().expect("a value arrived");
+        trial.assert_within("latency at the hub", worst, fault_bound(cluster.windows));
+    });
+}
+
+#[test]
 fn latency_of_a_node_without_a_link_to_the_hub() {
     search(12, &PROFILES[..1], &[3..=7, 8..=25], |cluster, trial| {
         cluster.assert_catches_up_within(trial, RECOVERY, &[]);
@@ -400,7 +466,7 @@ fn latency_of_a_node_without_a_link_to_the_hub() {
     });
 }
 
-/// A leaf's message is timed to arrive just before a round, so a delayed one misses it. Its values must not wait again.
+/// A delay within the margin must not make held values miss their round.
 #[test]
 fn latency_when_the_network_slows_down() {
     search(12, &PROFILES[..2], &[3..=7], |cluster, trial| {
@@ -410,7 +476,8 @@ fn latency_when_the_network_slows_down() {
         cluster.write_for(duration, 100, &[]);
         cluster.hop += ms(cluster.rng.random_range(10..50));
         cluster.write_for(round * 3, 50, &[]);
-        cluster.assert_latency(trial, start, round + 2 * cluster.hop + ms(20), &[]);
+        let bound = round + margin(cluster.windows) + 2 * cluster.hop + ms(20);
+        cluster.assert_latency(trial, start, bound, &[]);
     });
 }
 

@@ -4,8 +4,8 @@ use super::*;
 
 const NODE_COUNT: usize = 100;
 
-/// Nodes add safety margins to their timing. The tests allow this much extra latency for those margins.
-const TIMING_MARGIN: Duration = Duration::from_millis(20);
+/// The latency that margins add: a quarter of a round at the leaves, and 20 ms at the hubs.
+const TIMING_MARGIN: Duration = Duration::from_millis(100 + 20);
 
 /// Creates a cluster. `HOP` is its one-way network latency, and `WINDOWS.round` is the interval between rounds.
 fn cluster(seed: u64) -> Cluster<i64> {
@@ -200,7 +200,7 @@ fn partitioned_sides_deliver_their_values_and_converge_after_healing() {
     }
 }
 
-/// Rounds that are 1.4 s apart leave the least time for the recovery.
+/// Rounds that are 1.3 s apart leave the least time for the recovery.
 #[test]
 fn frugal_cluster_converges_within_two_seconds_after_a_partition_heals() {
     let partitions: [fn(usize) -> bool; 2] = [|node| node % 2 == 0, |node| node < 50];

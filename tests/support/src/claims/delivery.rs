@@ -160,6 +160,12 @@ impl<'a> Case<'a> {
     fn check(&self, seed: Seed) -> Result<(), String> {
         let (faults, healthy) = self.fault.begin(&self.nodes);
         let challenge = self.solution.challenge;
+        // A slow node still receives in time, so a hardened solution keeps it up to date.
+        let is_hardened = self.solution.name() == challenge.solution("hardened").name();
+        let readers = match self.fault {
+            Fault::Slow if is_hardened => &self.nodes,
+            _ => &healthy,
+        };
         let write_and_read = challenge.write_and_read.expect("it replicates data");
         let request = |node: &String, body| Command::Request {
             node: node.clone(),
@@ -189,7 +195,7 @@ impl<'a> Case<'a> {
             read_times.push(at + self.bound);
         }
         for &at in &read_times {
-            let reads = healthy
+            let reads = readers
                 .iter()
                 .map(|node| request(node, write_and_read(0).read));
             timeline.extend(reads.map(|read| (at, read)));
@@ -210,13 +216,13 @@ impl<'a> Case<'a> {
         for (writer, times) in writers.iter().zip(read_times.windows(2)) {
             let before = replies_at(&run, times[0]);
             let after = replies_at(&run, times[1]);
-            assert_eq!(after.len(), healthy.len(), "every healthy node replies");
+            assert_eq!(after.len(), readers.len(), "every node replies");
             if after
                 .iter()
                 .any(|reply| *reply != after[0] || before.contains(reply))
             {
                 return Err(format!(
-                    "{} under {:?} of {}, {} nodes, {:?} per hop: {:?} after a write at {writer}, {healthy:?} \
+                    "{} under {:?} of {}, {} nodes, {:?} per hop: {:?} after a write at {writer}, {readers:?} \
                      returned {after:?}",
                     self.solution.name(),
                     self.fault,
