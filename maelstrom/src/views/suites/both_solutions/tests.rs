@@ -198,7 +198,7 @@ fn solutions_are_side_by_side_with_the_limits() {
         3c  5 nodes, partitions          11.50     567    8765     11.50     567    1357
         3d  25 nodes, 100 ms per hop      1.25     400     600      1.00     400     600
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
-        3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
+        3e  25 nodes, 100 ms per hop      0.50    1000    2000      0.50    1000    2000
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
         broadcast-swift                                            12.50     100     125
         broadcast-partition               4.00     567    8765      4.00    1000    3000
@@ -219,7 +219,7 @@ fn solutions_are_side_by_side_with_the_limits() {
 fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
     let mut example = Example::new("broadcast", Bench::Simulated);
     example.set_cost("one-file broadcast-3e", 25.0);
-    example.set_cost("broadcast-3d", 1.2);
+    example.set_cost("broadcast-3d", 1.3);
     example.skip("broadcast-pause");
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
@@ -234,11 +234,11 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
         3a  1 node                        0.00    1234    4321        0.00    1234    4321  solved
         3b  5 nodes                      11.50    1234    4321       11.50    1234    4321  solved
         3c  5 nodes, partitions          11.50     567    8765       11.50     567    1357  solved
-        3d  25 nodes, 100 ms per hop      1.10     400     600      ✗ 1.20     400     600  MISSED GOAL
+        3d  25 nodes, 100 ms per hop      1.25     400     600      ✗ 1.30     400     600  MISSED GOAL
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
           The hardened solution, in simulation:
-            msgs/op is 1.20, above our goal of 1.1
-        3e  25 nodes, 100 ms per hop   ✗ 25.00    1000    2000        0.45    1000    2000  NOT SOLVED
+            msgs/op is 1.30, above our goal of 1.25
+        3e  25 nodes, 100 ms per hop   ✗ 25.00    1000    2000        0.50    1000    2000  NOT SOLVED
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
           The one-file solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
@@ -325,9 +325,9 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         3a  1 node                        0.00    1234    4321      0.00    1234    4321
         3b  5 nodes                      11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions†         11.50     567    8765     11.50     567    1357
-        3d  25 nodes, 100 ms per hop      1.10     400     600      1.10     400     600
+        3d  25 nodes, 100 ms per hop      1.25     400     600      1.25     400     600
             Fly.io's limit                ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
-        3e  25 nodes, 100 ms per hop      0.45    1000    2000      0.45    1000    2000
+        3e  25 nodes, 100 ms per hop      0.50    1000    2000      0.50    1000    2000
             Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
         broadcast-swift                                            12.50     100     125
         broadcast-partition†              4.00     567    8765      4.00    1000    3000
@@ -335,7 +335,7 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         broadcast-pause*                  6.00     567    8765      6.00    1000    2000
         † Not comparable: the two met different faults.  * Ran in simulation.
         Both solutions solved all 5 parts and 3 harder tests, and hardened 1 more.
-        In 3d, hardened sent 1.10 msgs/op (one file: 1.10) and 123 bytes/op (123), at a
+        In 3d, hardened sent 1.25 msgs/op (one file: 1.25) and 123 bytes/op (123), at a
         median stable latency of 400 ms (400). In broadcast-pause, its max was 2000 ms
         (8765).
         JSON:      store/suites/20270102T072724.364+0000.json
