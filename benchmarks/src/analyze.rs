@@ -18,7 +18,7 @@ use eddy::workload::Settings;
 use crate::current_exe_command;
 use crate::histories::{HISTORY_KINDS, HistoryKind};
 use crate::memory::proc_status_bytes;
-use crate::metrics::{cpu_time, median};
+use crate::metrics::{Table, cpu_time, median};
 
 /// The steepest slope that still counts as *n* log *n*. This limit is higher than the theoretical 1.1, because cache
 /// misses and other processes add to the measured times.
@@ -145,8 +145,8 @@ fn count_scalars(value: &Value) -> u64 {
     }
 }
 
-/// Measures each kind of history in `names`, or all kinds if `names` is empty. Returns whether all measurements stay
-/// within `MAX_SLOPE` and `MAX_MEMORY_MIB`.
+/// Measures each kind of history in `names`, or all kinds if `names` is empty. A measurement above `MAX_SLOPE` or
+/// `MAX_MEMORY_MIB` is added to the misses of `table`.
 ///
 /// `sizes` lists the history sizes in operations, in ascending order. Each size is measured `repetitions` times, and
 /// the median is reported.
@@ -154,7 +154,12 @@ fn count_scalars(value: &Value) -> u64 {
 /// # Errors
 ///
 /// Returns an error if a name is unknown, or a child process fails.
-pub fn measure(names: &[String], sizes: &[usize], repetitions: u32) -> Result<bool> {
+pub fn measure(
+    table: &mut Table,
+    names: &[String],
+    sizes: &[usize],
+    repetitions: u32,
+) -> Result<()> {
     for name in names {
         ensure!(
             HistoryKind::from_name(name).is_some(),
@@ -166,21 +171,24 @@ pub fn measure(names: &[String], sizes: &[usize], repetitions: u32) -> Result<bo
         "{:<18} {:>10} {:>12} {:>10} {:>6} {:>12} {:>9}",
         "history", "operations", "values", "seconds", "slope", "history MiB", "peak MiB"
     );
-    let mut all_targets_met = true;
     for kind in &HISTORY_KINDS {
         if names.is_empty() || names.iter().any(|name| name == kind.name) {
-            all_targets_met &= measure_kind(kind, sizes, repetitions)?;
+            measure_kind(table, kind, sizes, repetitions)?;
         }
     }
     println!(
         "targets: slope ≤ {MAX_SLOPE} from {MIN_SIZE_FOR_SLOPE} operations on, peak ≤ {MAX_MEMORY_MIB} MiB"
     );
-    Ok(all_targets_met)
+    Ok(())
 }
 
-/// Prints one table row per size. Returns whether all sizes stay within the slope and memory limits.
-fn measure_kind(kind: &HistoryKind, sizes: &[usize], repetitions: u32) -> Result<bool> {
-    let mut all_targets_met = true;
+/// Prints one table row per size.
+fn measure_kind(
+    table: &mut Table,
+    kind: &HistoryKind,
+    sizes: &[usize],
+    repetitions: u32,
+) -> Result<()> {
     // The size of the previous history, and the CPU time of its check in seconds.
     let mut previous: Option<(usize, f64)> = None;
     for &operations in sizes {
@@ -200,7 +208,9 @@ fn measure_kind(kind: &HistoryKind, sizes: &[usize], repetitions: u32) -> Result
         let is_too_steep = previous.is_some_and(|(size, _)| size >= MIN_SIZE_FOR_SLOPE)
             && slope.is_some_and(|slope| slope > MAX_SLOPE);
         let misses_target = is_too_steep || peak_mib > MAX_MEMORY_MIB;
-        all_targets_met &= !misses_target;
+        if misses_target {
+            table.add_miss(format!("{}, {operations} operations", kind.name));
+        }
         println!(
             "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak_mib:>9.0}{}",
             kind.name,
@@ -212,5 +222,5 @@ fn measure_kind(kind: &HistoryKind, sizes: &[usize], repetitions: u32) -> Result
         previous = Some((operations, seconds));
     }
     println!("  {}", kind.description);
-    Ok(all_targets_met)
+    Ok(())
 }

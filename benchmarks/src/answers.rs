@@ -62,7 +62,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
             "  Eddy's share of the CPU time",
             "%",
             &samples(&passes, |timing| timing.eddy_percent),
-            Target::AtMost(60.0),
+            Target::AtMost(50.0),
         );
         table.add_row(
             "  time to a failure",

@@ -44,7 +44,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .collect();
     table.add_row(BUILD_NODE_COMMAND, "s", &build_secs, Target::None);
     table.add_row(FIRST_RUN_COMMAND, "s", &first_run_secs, Target::None);
-    table.add_row("first run / node alone", "x", &ratios, Target::AtMost(3.0));
+    table.add_row("first run / node alone", "x", &ratios, Target::AtMost(2.5));
     Ok(())
 }
 

@@ -1,5 +1,6 @@
 //! The program behind `make bench`. It measures the performance of the node runtime and of Eddy, the test harness. It
-//! prints a table that compares the results with their targets.
+//! prints a table that compares the results with their targets. A target is a goal, so it stays where it is when we
+//! miss it. A miss is listed at the end, and is not an error.
 //!
 //! Every measurement is repeated for several *rounds*, and the table shows the median. The programs in a comparison
 //! take turns, so that other load on the machine affects them equally. Each memory measurement runs in its own process.
@@ -138,8 +139,7 @@ impl Part {
 fn main() -> ExitCode {
     let options = Options::parse();
     match measure(&options) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
+        Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("bench: {error:#}");
             ExitCode::from(2)
@@ -147,18 +147,17 @@ fn main() -> ExitCode {
     }
 }
 
-/// Measures the selected parts. Returns whether all targets are met.
-fn measure(options: &Options) -> Result<bool> {
+/// Measures the selected parts.
+fn measure(options: &Options) -> Result<()> {
     if let Some(metric) = options.alone {
         println!("{}", metric.measure(options.messages)?);
-        return Ok(true);
+        return Ok(());
     }
     if let Some(job) = &options.judge {
         println!("{}", job.run()?);
-        return Ok(true);
+        return Ok(());
     }
     let mut table = Table::default();
-    let mut all_targets_met = true;
     for &part in Part::value_variants() {
         if !part.is_selected(&options.parts) {
             continue;
@@ -179,12 +178,17 @@ fn measure(options: &Options) -> Result<bool> {
                 saturate::measure(&options.programs, &options.clients, options.rounds)?;
             }
             Part::Analyze => {
-                all_targets_met &=
-                    analyze::measure(&options.histories, &options.sizes, options.rounds)?;
+                analyze::measure(
+                    &mut table,
+                    &options.histories,
+                    &options.sizes,
+                    options.rounds,
+                )?;
             }
         }
     }
-    Ok(all_targets_met && table.all_targets_met())
+    table.print_misses();
+    Ok(())
 }
 
 /// Returns the path of a program that `make bench` built. `path` is relative to the build directory.

@@ -13,11 +13,11 @@ pub enum Target {
     AtMost(f64),
 }
 
-/// The results table. It prints each row as soon as the row is added, and counts the targets that were missed.
+/// The results table. It prints each row as soon as the row is added, and remembers the targets that were missed.
 #[derive(Default)]
 pub struct Table {
     is_header_printed: bool,
-    missed_count: usize,
+    misses: Vec<String>,
 }
 
 impl Table {
@@ -56,7 +56,10 @@ impl Table {
             (false, true) => " met",
             (false, false) => " MISSED",
         };
-        self.missed_count += usize::from(!is_met);
+        if !is_met {
+            let value = format_number(value);
+            self.add_miss(format!("{}: {value} {unit}, target {target}", label.trim()));
+        }
         let (min, max) = min_and_max.map_or_else(Default::default, |(min, max)| {
             (format_number(min), format_number(max))
         });
@@ -66,9 +69,16 @@ impl Table {
         );
     }
 
-    /// Returns whether all targets were met.
-    pub fn all_targets_met(&self) -> bool {
-        self.missed_count == 0
+    /// Records a missed target. `description` names the measurement and its value.
+    pub fn add_miss(&mut self, description: String) {
+        self.misses.push(description);
+    }
+
+    /// Lists the missed targets, if there are any.
+    pub fn print_misses(&self) {
+        if !self.misses.is_empty() {
+            println!("\nMissed targets:\n  {}", self.misses.join("\n  "));
+        }
     }
 }
 
@@ -139,13 +149,12 @@ mod tests {
     }
 
     #[test]
-    fn missed_target_is_counted() {
+    fn only_missed_targets_are_listed() {
         let mut table = Table::default();
         table.add_row("fast enough", "x", &[1.0, 9.0, 2.0], Target::AtLeast(2.0));
         table.add_row("for information", "x", &[1.0], Target::None);
-        assert!(table.all_targets_met());
         table.add_row("too slow", "x", &[1.0, 2.0, 9.0], Target::AtLeast(2.1));
         table.add_row("small enough", "x", &[1.0], Target::AtMost(1.0));
-        assert!(!table.all_targets_met());
+        assert_eq!(table.misses, ["too slow: 2 x, target ≥ 2.1"]);
     }
 }

@@ -76,13 +76,17 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         arguments: &[&raft_script.to_string_lossy()],
     };
 
-    // Each target is about two thirds of the speedup in `maelstrom/docs/benchmarks.md`, which is of the slowest machine that we
-    // measure on. A higher target would fail there by chance, and a lower one would hide a real slowdown.
-    compare_speed(table, "3c, Go", go_3c, rounds, 65.0)?;
-    let (real_time, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 6.0)?;
+    compare_speed(table, "3c, Go", go_3c, rounds, 100.0)?;
+    let (real_time, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 10.0)?;
     compare_metrics(table, &real_time, &simulated)?;
-    compare_speed(table, "3c, Python", python_3c, rounds, 10.0)?;
-    compare_speed(table, "Raft, Python with asyncio", python_raft, rounds, 2.5)?;
+    compare_speed(table, "3c, Python", python_3c, rounds, 20.0)?;
+    compare_speed(
+        table,
+        "Raft, Python with asyncio",
+        python_raft,
+        rounds,
+        10.0,
+    )?;
 
     let hundred_seeds_secs = go_3c.run("--simulate --seeds 100")?.seconds;
     table.add_row(
