@@ -235,6 +235,9 @@ impl Observations<'_> {
         if is_valid && self.has_warning(WarningKind::BuildToolOutput) {
             return Ending::BuildTool;
         }
+        if self.is_swarm_run && self.has_warning(WarningKind::MostlyUnanswered) {
+            return Ending::UnservedInSwarm;
+        }
         if self.has_suspicion() {
             return Ending::Unconfirmed;
         }
@@ -350,6 +353,13 @@ mod tests {
             };
             assert_eq!(observations.ending(), expected, "{observations:?}");
         }
+    }
+
+    #[test]
+    fn mostly_unanswered_run_without_a_recovery_check_never_fails() {
+        let kinds = [WarningKind::MostlyUnanswered];
+        assert_eq!(conclusion(None, &kinds, false), Conclusion::Inconclusive);
+        assert_eq!(conclusion(None, &kinds, true), Conclusion::NotCounted);
     }
 
     #[test]

@@ -64,7 +64,10 @@ impl RunResult {
             Ending::Stuck | Ending::ProvenBug => self.describe_proven_bug(),
             Ending::Anomaly => self.describe_anomaly(),
             Ending::UnservedInSwarm if is_valid => {
-                self.with_warning("Not counted", WarningKind::NoAimedCrash)
+                let warning = self
+                    .warning(WarningKind::MostlyUnanswered)
+                    .or(self.warning(WarningKind::NoAimedCrash));
+                with_detail("Not counted", warning.map(|warning| &*warning.first))
             }
             Ending::Unserved | Ending::UnservedInSwarm => match self.verdict() {
                 Some(Verdict::Unknown) => self.with_explanation("Unknown verdict"),

@@ -1,6 +1,6 @@
-//! Warns about nodes that stopped answering their clients.
+//! Warns about nodes that stopped answering their clients, and about a cluster that may have.
 
-use crate::check::silence;
+use crate::check::{evidence, silence};
 use crate::observer::Observer;
 use crate::warning::{Warning, WarningKind};
 use crate::workload::{Audit, CompletedRun};
@@ -22,6 +22,13 @@ impl Audit for SilentNodes {
                     first: silence.describe(node),
                 }
             })
+            .collect()
+    }
+
+    fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        evidence::find_unconfirmed_recovery(run.history)
+            .map(|text| Warning::of_cluster(WarningKind::MostlyUnanswered, 1, text))
+            .into_iter()
             .collect()
     }
 }

@@ -3,17 +3,21 @@
 //! A valid verdict needs evidence. The verdict is `unknown` in these cases:
 //!
 //! - The history has no operations, or has those of another workload.
-//! - More than half of the requests went unanswered, or none was answered in the final phase.
+//! - More than half of the requests went unanswered, and faults do not explain that.
+//! - No request was answered in the final phase.
 //! - In `orders` nothing was sold, in `jobs` no worker confirmed a job, or in `leader-election` no node claimed to
 //!   lead.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::silence::is_answered;
 use super::{Analysis, Verdict};
 use crate::check::stats::{Counts, NEVER_OK};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
+use crate::phases::RECOVERY_PERIOD;
+use crate::trace::fault_intervals;
 use crate::workload::Workload;
 
 /// An operation has a field with this name if its request was deliberately sent to an isolated node. A correct node may
@@ -31,13 +35,13 @@ pub struct EvidenceAnalysis {
 ///
 /// - The history has no operations.
 /// - The history contains operations of another workload.
-/// - More than half of the requests have an unknown outcome.
+/// - More than half of the requests have an unknown outcome, and faults do not explain that.
 /// - None of the final reads succeeded.
 pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     let problems = [
         find_empty_history(history),
         find_foreign_operations(history, workload),
-        find_unanswered_majority(history),
+        find_unexplained_majority(history),
         find_failed_final_phase(history),
     ];
     EvidenceAnalysis {
@@ -70,11 +74,45 @@ fn find_foreign_operations(history: &History, workload: &dyn Workload) -> Option
     ))
 }
 
+/// Describes the requests with an unknown outcome, if they are more than half of all requests and
+/// faults do not explain that.
+fn find_unexplained_majority(history: &History) -> Option<String> {
+    let description = find_unanswered_majority(history)?;
+    (!faults_explain_unanswered(history))
+        .then(|| format!("{description}. Too few were answered for a verdict"))
+}
+
+/// Describes the requests with an unknown outcome, if they are more than half of all requests,
+/// faults explain that, and no final phase shows whether the cluster recovered.
+pub(crate) fn find_unconfirmed_recovery(history: &History) -> Option<String> {
+    let description = find_unanswered_majority(history)?;
+    let has_final_phase = history.clients().any(Operation::is_final);
+    (faults_explain_unanswered(history) && !has_final_phase)
+        .then(|| format!("{description}. Faults can explain that, if the cluster recovers"))
+}
+
+/// Returns whether the history has faults, and at least half of the requests that a correct cluster
+/// has no excuse for have an outcome. Those are sent at least [`RECOVERY_PERIOD`] after a fault or
+/// the start, since both can cause an election, and they end before the next fault.
+fn faults_explain_unanswered(history: &History) -> bool {
+    let faults = fault_intervals(history);
+    let counts = count_outcomes(history, |invocation, ended_at| {
+        let is_healthy = |since| faults.iter().all(|fault| !fault.overlaps(since, ended_at));
+        let calm_since = invocation.time.checked_sub(RECOVERY_PERIOD);
+        invocation.is_final() || calm_since.is_some_and(is_healthy)
+    });
+    !faults.is_empty() && !is_mostly_unanswered(&counts)
+}
+
+fn is_mostly_unanswered(counts: &Counts) -> bool {
+    2 * counts.info > counts.total()
+}
+
 /// Describes the requests with an unknown outcome, if they are more than half of all requests.
 fn find_unanswered_majority(history: &History) -> Option<String> {
     let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
-    let counts = count_outcomes(history, expects_answer);
-    if 2 * counts.info <= counts.total() {
+    let counts = count_outcomes(history, |invocation, _| expects_answer(invocation));
+    if !is_mostly_unanswered(&counts) {
         return None;
     }
     let unusable_reply_count = history
@@ -88,7 +126,7 @@ fn find_unanswered_majority(history: &History) -> Option<String> {
         count => format!("{count} replies were errors or malformed, and the others never arrived"),
     };
     Some(format!(
-        "{} of {} requests have an unknown outcome: {reason}. Too few were answered for a verdict",
+        "{} of {} requests have an unknown outcome: {reason}",
         counts.info,
         counts.total()
     ))
@@ -97,7 +135,7 @@ fn find_unanswered_majority(history: &History) -> Option<String> {
 /// Describes a final phase in which no request succeeded. Only the final reads, which follow the
 /// end of all faults, can reveal lost data.
 fn find_failed_final_phase(history: &History) -> Option<String> {
-    let counts = count_outcomes(history, Operation::is_final);
+    let counts = count_outcomes(history, |invocation, _| invocation.is_final());
     if counts.total() == 0 || counts.ok > 0 {
         return None;
     }
@@ -107,12 +145,13 @@ fn find_failed_final_phase(history: &History) -> Option<String> {
     ))
 }
 
-/// Counts the outcomes of the operations for which `is_counted` returns true. Skips operations such as `crash`, which
-/// by design never complete with `ok`.
-fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) -> Counts {
+/// Counts the outcomes of the operations for which `is_counted` returns true, given the invocation and the time at
+/// which the operation ended. Skips operations such as `crash`, which by design never complete with `ok`.
+fn count_outcomes(history: &History, is_counted: impl Fn(&Operation, Duration) -> bool) -> Counts {
     let mut counts = Counts::default();
     for (invocation, completion) in history.pairs() {
-        if NEVER_OK.contains(&&*invocation.f) || !is_counted(invocation) {
+        let ended_at = completion.map_or_else(|| history.end(), |completion| completion.time);
+        if NEVER_OK.contains(&&*invocation.f) || !is_counted(invocation, ended_at) {
             continue;
         }
         counts.add(completion.map_or(Kind::Info, |completion| completion.kind));
@@ -190,6 +229,55 @@ mod tests {
             &GSet,
         );
         assert!(report.contains("the replies were errors"), "{report}");
+    }
+
+    /// Returns a history with a partition from 20 s to 30 s, one answered add at its end, and two
+    /// unanswered adds that are sent at `sent_at_secs`.
+    fn two_unanswered_adds(sent_at_secs: u64) -> String {
+        let mut entries = [
+            (20, "nemesis info start-partition :one"),
+            (30, "nemesis info stop-partition nil"),
+            (30, "0 invoke add 0"),
+            (30, "0 ok add 0"),
+            (sent_at_secs, "1 invoke add 1"),
+            (sent_at_secs, "2 invoke add 2"),
+            (sent_at_secs + 5, "1 info add 1"),
+            (sent_at_secs + 5, "2 info add 2"),
+        ];
+        entries.sort_by_key(|(secs, _)| *secs);
+        entries
+            .map(|(secs, entry)| format!("{entry} :time {secs}000000000\n"))
+            .concat()
+    }
+
+    #[test]
+    fn faults_explain_unanswered_requests_only_until_the_recovery_period_ends() {
+        for (sent_at_secs, is_explained) in [
+            (9, true),
+            (11, false),
+            (16, true),
+            (22, true),
+            (39, true),
+            (41, false),
+        ] {
+            let text = two_unanswered_adds(sent_at_secs);
+            let report = problems(&text, &GSet);
+            assert_eq!(report.is_empty(), is_explained, "{sent_at_secs}: {report}");
+            let doubt = find_unconfirmed_recovery(&history(&text));
+            assert_eq!(doubt.is_some(), is_explained, "{sent_at_secs}");
+        }
+    }
+
+    #[test]
+    fn final_read_confirms_the_recovery() {
+        let text = two_unanswered_adds(22)
+            + "3 invoke add 3 :time 30000000000
+               3 info add 3 :time 35000000000
+               0 invoke read nil :final? true :time 40000000000
+               0 ok read [0] :final? true :time 40000000000";
+        assert!(find_unanswered_majority(&history(&text)).is_some());
+        assert_eq!(problems(&text, &GSet), "");
+        assert_eq!(find_unconfirmed_recovery(&history(&text)), None);
     }
 
     #[test]

@@ -41,6 +41,7 @@ use progress::ProgressReporter;
 use recovery::{EarlierPhases, TrafficCounts};
 use storm::StormWatch;
 
+pub(crate) use heal::RECOVERY_PERIOD;
 pub use outcome::Outcome;
 pub use plan::Plan;
 #[doc(hidden)]
@@ -221,7 +222,7 @@ async fn record_history(
         start = Duration::ZERO;
     }
     let heal_time = if state.has_final_reads {
-        heal::RECOVERY_PERIOD
+        RECOVERY_PERIOD
     } else {
         Duration::ZERO
     };

@@ -265,6 +265,12 @@ warning_kinds! {
         "request that is not the workload's",
         "requests that are not the workload's"
     ),
+    /// A run in which faults left more than half of the requests without an outcome.
+    MostlyUnanswered => Suspicion(
+        "mostly-unanswered",
+        "run with mostly unanswered requests",
+        "runs with mostly unanswered requests"
+    ),
 }
 
 impl WarningKind {
