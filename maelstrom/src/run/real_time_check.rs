@@ -2,7 +2,8 @@
 //!
 //! If a node crashes or stalls in simulation, Eddy checks whether the simulator is the cause. It runs the first three
 //! seconds of the test, without faults if the node stalled, with two seeds in simulation, and once in real time. If
-//! only the real-time run works, the assessment is inconclusive. If a node hung and that short test decides nothing,
+//! only the real-time run works, and a crash also occurs with more seeds, the assessment is inconclusive.
+//! If a node hung and that short test decides nothing,
 //! Eddy compares the whole test. A storm or a deadlock is always the nodes' doing, and gets no such check.
 //! Of a swarm or another test that real time cannot repeat, Eddy compares the cluster and the load without faults.
 
@@ -21,6 +22,11 @@ use crate::spec::{RunPlan, TestConfig, TestSpec};
 /// The time limit of the real-time check. The limit is short, because users have to wait for the check even when the
 /// bug is in their own node. Most incompatibilities with the simulator show up immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
+
+/// The number of further seeds with which a program must crash before the simulator is suspected. A crash that needs an
+/// unlucky timing, such as a split vote, can miss the real-time run by chance. Whatever its probability, it then
+/// also hits all of these seeds in at most about 3% of the checks.
+const CONFIRMING_SEEDS: u64 = 10;
 
 /// Follows up on a simulated run that crashed or stalled, by running a short version of the same test in real time.
 /// Returns an explanation for the user if that short test passes, and `None` otherwise.
@@ -59,6 +65,11 @@ pub fn explain_simulation_only_failure(
         }
         ClockComparison::Undecided | ClockComparison::BothFail => return None,
     };
+    let has_crashed = result.ending() == Ending::Aborted && !result.has_hung;
+    let mut further_seeds = (1..=CONFIRMING_SEEDS).map(|step| Seed(next_seed.0.wrapping_add(step)));
+    if has_crashed && !further_seeds.all(|seed| fails_in_simulation(passed_test, seed)) {
+        return None;
+    }
     Some(format!(
         "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
         passed_test.settings.time_limit.as_secs()
@@ -97,11 +108,7 @@ enum ClockComparison {
 
 /// Simulates `test` with `seeds`. If all of those runs crash or stall, runs the first seed in real time.
 fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> ClockComparison {
-    let fails_in_simulation = |seed: &Seed| {
-        test.simulate(*seed)
-            .is_ok_and(|run| crashes_or_stalls(&run))
-    };
-    if !seeds.iter().all(fails_in_simulation) {
+    if !seeds.iter().all(|&seed| fails_in_simulation(test, seed)) {
         return ClockComparison::Undecided;
     }
     let Some(run) = run_in_real_time(test, seeds[0]) else {
@@ -120,6 +127,10 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> ClockComparison {
         ending if ending.conclusion() == Conclusion::Passed => ClockComparison::OnlySimulationFails,
         _ => ClockComparison::BothFail,
     }
+}
+
+fn fails_in_simulation(test: &TestSpec, seed: Seed) -> bool {
+    test.simulate(seed).is_ok_and(|run| crashes_or_stalls(&run))
 }
 
 /// Runs `test` in real time. Returns `None` if the run cannot be performed.
