@@ -183,6 +183,8 @@ impl Maelstrom {
             bin: None,
             node_args: Vec::new(),
             lww_kv: None,
+            // Maelstrom has no `--nemesis none`, which is its default.
+            nemesis: Some(spec.config.faults()).filter(|faults| !faults.is_empty()),
             nodes_file: nodes_file.map(std::path::absolute).transpose()?,
             ..spec.config.clone()
         };

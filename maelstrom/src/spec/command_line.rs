@@ -10,6 +10,7 @@ pub use eddy_harness::text::shell_quote;
 use super::config::DEFAULT_NEMESIS_INTERVAL;
 use super::node_names::DEFAULT_NODE_COUNT;
 use super::values::Concurrency;
+use super::values::format_faults;
 use super::{TestConfig, TestSpec};
 use crate::check::Availability;
 use crate::net::Distribution;
@@ -129,10 +130,7 @@ impl TestConfig {
         add_option("--rate", text(self.rate));
         add_option("--latency", text(self.latency));
         add_option("--latency-dist", text(self.latency_dist));
-        add_option(
-            "--nemesis",
-            self.nemesis.as_ref().map(|names| names.join(",")),
-        );
+        add_option("--nemesis", self.nemesis.as_deref().map(format_faults));
         add_option("--schedule", path(&self.schedule));
         add_option("--lww-kv", self.lww_kv.clone());
         add_option("--nemesis-interval", seconds(self.nemesis_interval));

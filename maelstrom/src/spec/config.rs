@@ -129,7 +129,7 @@ pub struct TestConfig {
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "SHAPE")]
     pub latency_dist: Option<Distribution>,
 
-    /// Faults to inject, separated by commas
+    /// Faults to inject, separated by commas, or "none"
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "LIST", value_parser = parse_faults)]
     pub nemesis: Option<FaultNames>,
 
@@ -137,7 +137,8 @@ pub struct TestConfig {
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_interval)]
     pub nemesis_interval: Option<Duration>,
 
-    /// Run the timed commands in this file, such as the schedule.jsonl that `eddy live` writes
+    /// Run the timed commands in this file, such as the schedule.jsonl that `eddy live` writes. A test's own faults
+    /// continue, unless you add --nemesis none
     #[arg(long, help_heading = FAULTS_HEADING, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 

@@ -36,6 +36,12 @@ impl TestConfig {
         if !self.swarm {
             return warnings;
         }
+        if is_challenge && self.nemesis.as_ref().is_some_and(Vec::is_empty) {
+            warnings.push(
+                "--nemesis none has no effect: the swarm of a challenge keeps its own faults, so use -w"
+                    .to_owned(),
+            );
+        }
         if self.crashes.is_some() || self.adversary().is_some() || is_challenge {
             let runs = match self.crashes {
                 Some(_) => "runs with --crashes",

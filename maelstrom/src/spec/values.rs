@@ -35,12 +35,33 @@ impl fmt::Display for Concurrency {
 /// otherwise expect the option to be repeated once per name.
 pub type FaultNames = Vec<String>;
 
+/// The value of `--nemesis` that stands for an empty list.
+const NO_FAULTS: &str = "none";
+
 pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
-    let names = text
+    let names: Vec<&str> = text
         .split(',')
         .map(str::trim)
-        .filter(|name| !name.is_empty());
-    Ok(names.map(str::to_owned).collect())
+        .filter(|name| !name.is_empty())
+        .collect();
+    if names == [NO_FAULTS] {
+        return Ok(Vec::new());
+    }
+    if names.contains(&NO_FAULTS) {
+        return Err(format!(
+            "must be either {NO_FAULTS} or a list of faults, not both"
+        ));
+    }
+    Ok(names.into_iter().map(str::to_owned).collect())
+}
+
+/// Formats the value of `--nemesis`.
+pub fn format_faults(names: &[String]) -> String {
+    if names.is_empty() {
+        NO_FAULTS.to_owned()
+    } else {
+        names.join(",")
+    }
 }
 
 /// Parses a value and validates it with `is_valid`. `expected` describes the valid values, for use in the error
