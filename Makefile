@@ -181,6 +181,10 @@ mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs ar
 	$(SEARCH_SETTINGS) EDDY_WORKLOADS=$(WORKLOADS) $(TESTS) mutants -- --ignored --nocapture mutant_is_accepted sentences_about
 	$(if $(WORKLOADS),,$(TESTS) '*' -- --ignored sentences_about_every_step sentences_about_small_values)
 
+.PHONY: lessons
+lessons: ## Prints how often each claim of the lessons holds; STARTS=20 first seeds, LESSON=broadcast for one
+	$(TESTS) project -- --ignored --nocapture many_first_seeds
+
 .PHONY: bench
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part
 	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir $(call built)/peer

@@ -4,21 +4,23 @@
 //! the checker tells two steps apart, a verdict (`valid`, `invalid` or `unknown`). It ends with `needs Eddy` if
 //! Maelstrom cannot run the test, or would not see the failure. A lesson whose workload only Eddy has says that once
 //! instead. A search that passes, such as one with `--crashes`, has the comment `no bug found`.
-//!
-//! `LESSON=broadcast` runs only the commands of one challenge.
 
-use std::path::{Path, PathBuf};
-use std::{fs, process, thread};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fmt, fs, process};
 
-use eddy_harness::skip::skipped;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::compile::{compile_in_starter, eddy};
-use crate::lesson_steps::{Command, Step, all_pages, is_selected};
+use crate::compile::eddy;
+use crate::lesson_claims::{Claim, Seeds, all_claims, assert_all_hold};
+use crate::lesson_steps::{Command, Step, all_pages, files_in, page_name};
 use crate::suites::{MAELSTROM_WORKLOADS, runs_on_maelstrom, suites};
 
 const NEEDS_EDDY: &str = ", needs Eddy";
+
+/// A program with which Eddy shows how it would run a test, at almost no cost.
+const EXITS_AT_ONCE: &str = "/usr/bin/true";
 
 /// The steps after the first that fix no failure of a test, with what they do instead.
 const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
@@ -35,8 +37,9 @@ const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
     ("txn-rw-register: The one-file solution", "cheaper"),
 ];
 
+/// What a lesson says that a command gives.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Claim {
+pub enum Outcome {
     Solved,
     NotSolved,
     Inconclusive,
@@ -45,33 +48,46 @@ enum Claim {
     Unknown,
 }
 
-impl Claim {
-    fn of(command: &Command) -> Claim {
+impl Outcome {
+    pub fn of(command: &Command) -> Outcome {
         let Command { line, comment, .. } = command;
         match comment.split([',', ':']).next().unwrap() {
-            "solved" | "no bug found" => Claim::Solved,
-            "not solved" => Claim::NotSolved,
-            "inconclusive" => Claim::Inconclusive,
-            "valid" => Claim::Valid,
-            "invalid" => Claim::Invalid,
-            "unknown" => Claim::Unknown,
+            "solved" | "no bug found" => Outcome::Solved,
+            "not solved" => Outcome::NotSolved,
+            "inconclusive" => Outcome::Inconclusive,
+            "valid" => Outcome::Valid,
+            "invalid" => Outcome::Invalid,
+            "unknown" => Outcome::Unknown,
             _ => panic!("the comment of `{line}` should start with its result: {comment}"),
         }
     }
 
-    /// Returns whether the claim is true of one challenge in the output of `--json`.
+    /// Returns what a mistake gives in a command that a correct program passes.
+    pub fn of_mistake(command: &Command) -> Outcome {
+        match Outcome::of(command) {
+            Outcome::Solved => Outcome::NotSolved,
+            Outcome::Valid | Outcome::Unknown => Outcome::Invalid,
+            _ => panic!("`{}` is not expected to pass", command.line),
+        }
+    }
+
+    pub fn is_failure(self) -> bool {
+        matches!(self, Outcome::NotSolved | Outcome::Invalid)
+    }
+
+    /// Returns whether one challenge in the output of `--json` has this outcome.
     fn holds(self, challenge: &Value) -> bool {
         let verdicts = || {
             let runs = challenge["runs"].as_array().unwrap();
             runs.iter().map(|run| &run["valid?"])
         };
         match self {
-            Claim::Solved => challenge["status"] == "solved",
-            Claim::NotSolved => challenge["status"] == "not solved",
-            Claim::Inconclusive => challenge["status"] == "inconclusive",
-            Claim::Valid => verdicts().all(|verdict| verdict == true),
-            Claim::Invalid => verdicts().any(|verdict| verdict == false),
-            Claim::Unknown => verdicts().all(|verdict| verdict == "unknown"),
+            Outcome::Solved => challenge["status"] == "solved",
+            Outcome::NotSolved => challenge["status"] == "not solved",
+            Outcome::Inconclusive => challenge["status"] == "inconclusive",
+            Outcome::Valid => verdicts().all(|verdict| verdict == true),
+            Outcome::Invalid => verdicts().any(|verdict| verdict == false),
+            Outcome::Unknown => verdicts().all(|verdict| verdict == "unknown"),
         }
     }
 }
@@ -81,8 +97,8 @@ fn only_eddy_rejects(challenge: &Value) -> bool {
     let misses_limit = |metric: &Value| {
         metric["limit"].is_number() && metric["worst"].as_f64() > metric["limit"].as_f64()
     };
-    Claim::NotSolved.holds(challenge)
-        && Claim::Valid.holds(challenge)
+    Outcome::NotSolved.holds(challenge)
+        && Outcome::Valid.holds(challenge)
         && !challenge["metrics"]
             .as_object()
             .unwrap()
@@ -114,30 +130,62 @@ fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
             )
             .rfind(|command| command.line == accepts.line)?;
         matches!(
-            (Claim::of(rejects), Claim::of(accepts)),
-            (Claim::NotSolved, Claim::Solved) | (Claim::Invalid, Claim::Valid)
+            (Outcome::of(rejects), Outcome::of(accepts)),
+            (Outcome::NotSolved, Outcome::Solved) | (Outcome::Invalid, Outcome::Valid)
         )
         .then_some([rejects, accepts])
     })
 }
 
-/// Runs commands in order, and compiles the reader's program whenever it has changed.
-struct Reader {
-    name: String,
-    /// The source that was compiled last, and the program.
-    build: Option<(String, PathBuf)>,
+/// The output of an `eddy test` line with `--json`, and the directory in which it ran.
+pub struct Report {
+    json: Value,
+    directory: TempDir,
 }
 
-impl Reader {
-    /// Runs `arguments` in place of the command's own, and returns an error unless its comment and quotes are true.
-    fn run(&mut self, command: &Command, arguments: &str) -> Result<(), String> {
-        self.build.take_if(|(source, _)| *source != command.source);
-        let (_, program) = self.build.get_or_insert_with(|| {
-            let program = compile_in_starter(&self.name, &command.source);
-            (command.source.clone(), program)
-        });
-        let directory = project_for(command, program);
-        let report = eddy_report(arguments, directory.path());
+impl Report {
+    /// Runs `line` in a new directory that has `files`, and `program` as `target/debug/my-node`.
+    pub fn of(line: &str, program: &Path, files: &BTreeMap<String, String>) -> Report {
+        // An earlier run would be a "previous build", and could make Eddy try more seeds.
+        let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let build_directory = directory.path().join("target/debug");
+        fs::create_dir_all(&build_directory).unwrap();
+        std::os::unix::fs::symlink(program, build_directory.join("my-node")).unwrap();
+        for (name, text) in files {
+            fs::write(directory.path().join(name), text).unwrap();
+        }
+        let output = process::Command::new(eddy())
+            .args(line.split_whitespace().skip(1))
+            .args(["--json", "--quiet"])
+            .current_dir(&directory)
+            .output()
+            .unwrap();
+        let mut json: Value = serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|_| panic!("`{line}`: {output:?}"));
+        // A search, such as `--crashes`, reports a single assessment instead of a list of challenges.
+        if let Some(assessment) = json.get("assessment") {
+            json["challenges"] = json!([{"status": assessment, "reason": json["reason"]}]);
+        }
+        Report { json, directory }
+    }
+
+    fn challenges(&self) -> &[Value] {
+        self.json["challenges"].as_array().unwrap()
+    }
+
+    pub fn has(&self, outcome: Outcome) -> bool {
+        self.challenges()
+            .iter()
+            .all(|challenge| outcome.holds(challenge))
+    }
+
+    pub fn mentions(&self, text: &str) -> bool {
+        self.json.to_string().contains(text)
+    }
+
+    /// Returns an error unless the run has the logs that the lesson quotes, and the command's comment says whether only
+    /// Eddy sees its failure.
+    pub fn check_illustration(&self, command: &Command) -> Result<(), String> {
         for quote in command
             .quoted_logs
             .lines()
@@ -145,153 +193,89 @@ impl Reader {
         {
             let (node, line) = quote.split_once(": ").unwrap();
             let file = format!("store/latest/node-logs/{node}.log");
-            let log = fs::read_to_string(directory.path().join(file)).unwrap();
+            let log = fs::read_to_string(self.directory.path().join(file)).unwrap();
             if !log.lines().any(|logged| logged == line) {
-                return Err(format!("`{arguments}` does not log `{quote}`:\n{log}"));
+                return Err(format!("does not log `{quote}`:\n{log}"));
             }
         }
-        let challenges = report["challenges"].as_array().unwrap();
-        if Claim::of(command) == Claim::NotSolved
+        if Outcome::of(command) == Outcome::NotSolved
             && !is_marked(command)
-            && challenges.iter().any(only_eddy_rejects)
+            && self.challenges().iter().any(only_eddy_rejects)
         {
-            return Err(format!(
-                "{}: the comment of `{arguments}` should end with `{NEEDS_EDDY}`",
-                self.name
-            ));
+            return Err(format!("needs a comment that ends with `{NEEDS_EDDY}`"));
         }
-        if challenges
-            .iter()
-            .all(|challenge| Claim::of(command).holds(challenge))
-        {
-            return Ok(());
+        Ok(())
+    }
+}
+
+impl fmt::Display for Report {
+    /// Writes the assessment of each challenge, with its reason.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for challenge in self.challenges() {
+            let text = |key: &str| challenge[key].as_str().unwrap_or_default();
+            write!(f, "{}. {}", text("status"), text("reason"))?;
         }
-        Err(format!(
-            "{}: `{arguments}` is not \"{}\": {report:#}",
-            self.name, command.comment
-        ))
+        Ok(())
     }
 }
 
 /// Runs an `eddy test` line with `program` as `target/debug/my-node`, and returns the output of `--json`.
 pub fn assess(program: &Path, line: &str) -> Value {
-    eddy_report(line, project_with(program).path())
-}
-
-/// Runs `line` in place of a command that should pass, and returns whether `program` passes.
-pub fn accepts(command: &Command, line: &str, program: &Path) -> bool {
-    let report = eddy_report(line, project_for(command, program).path());
-    Claim::of(command).holds(&report["challenges"][0])
-}
-
-/// Runs `line` in place of a command that should pass, and returns the challenge's report if `program` fails.
-pub fn rejection(command: &Command, line: &str, program: &Path) -> Option<Value> {
-    let failure = match Claim::of(command) {
-        Claim::Solved => Claim::NotSolved,
-        Claim::Valid | Claim::Unknown => Claim::Invalid,
-        _ => panic!("`{}` is not expected to pass", command.line),
-    };
-    let challenge = eddy_report(line, project_for(command, program).path())["challenges"][0].take();
-    // Eddy repeats an early crash in real time, and calls it inconclusive if that run happens to miss the mistake.
-    let has_crashed = challenge["reason"]
-        .as_str()
-        .is_some_and(|reason| reason.starts_with("The run aborts in simulation"));
-    (failure.holds(&challenge) || has_crashed).then_some(challenge)
-}
-
-/// Returns a new directory with `program` and the files that `command` may read.
-fn project_for(command: &Command, program: &Path) -> TempDir {
-    let directory = project_with(program);
-    for (name, text) in &command.files {
-        fs::write(directory.path().join(name), text).unwrap();
-    }
-    directory
-}
-
-/// Returns a new directory that has `program` as `target/debug/my-node`.
-fn project_with(program: &Path) -> TempDir {
-    // An earlier run would be a "previous build", and could make Eddy try more seeds.
-    let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let build_directory = directory.path().join("target/debug");
-    fs::create_dir_all(&build_directory).unwrap();
-    fs::hard_link(program, build_directory.join("my-node")).unwrap();
-    directory
-}
-
-fn eddy_report(line: &str, directory: &Path) -> Value {
-    let output = process::Command::new(eddy())
-        .args(line.split_whitespace().skip(1))
-        .args(["--json", "--quiet"])
-        .current_dir(directory)
-        .output()
-        .unwrap();
-    let mut report: Value =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("`{line}`: {output:?}"));
-    // A search, such as `--crashes`, reports a single assessment instead of a list of challenges.
-    if let Some(assessment) = report.get("assessment") {
-        report["challenges"] = json!([{"status": assessment, "reason": report["reason"]}]);
-    }
-    report
+    Report::of(line, program, &BTreeMap::new()).json
 }
 
 /// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.
 pub fn can_simulate() -> bool {
-    let directory = tempfile::tempdir().unwrap();
-    let report = eddy_report(
-        "eddy test 1 --bin /usr/bin/true --seeds 1",
-        directory.path(),
-    );
-    report["bench"] == "simulated"
+    let line = "eddy test 1 --bin target/debug/my-node --seeds 1";
+    assess(Path::new(EXITS_AT_ONCE), line)["bench"] == "simulated"
 }
 
-/// Runs the commands that `select` picks from each page, with the pages side by side.
-fn run_pages(test: &str, select: fn(&[Step]) -> Vec<(&Command, String)>) {
-    if !can_simulate() {
-        return skipped("the lessons' commands need ptrace on Linux");
+/// Returns how many seeds a command runs.
+pub fn seed_count(command: &Command) -> u64 {
+    let mut from_option = command
+        .line
+        .split_whitespace()
+        .skip_while(|word| *word != "--seeds");
+    if let Some(count) = from_option.nth(1) {
+        return count.parse().unwrap();
     }
-    let failures: Vec<String> = thread::scope(|scope| {
-        let run_page = |(number, steps): (usize, Vec<Step>)| {
-            scope.spawn(move || {
-                let (challenge, _) = steps[0].title.split_once(':').unwrap();
-                if !is_selected(challenge) {
-                    return Vec::new();
-                }
-                let mut reader = Reader {
-                    name: format!("{test}-{number}-{challenge}"),
-                    build: None,
-                };
-                select(&steps)
-                    .into_iter()
-                    .filter_map(|(command, line)| reader.run(command, &line).err())
-                    .collect::<Vec<_>>()
-            })
-        };
-        let pages: Vec<_> = all_pages().into_iter().enumerate().map(run_page).collect();
-        pages
-            .into_iter()
-            .flat_map(|page| page.join().unwrap())
-            .collect()
-    });
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    let report = Report::of(&command.line, Path::new(EXITS_AT_ONCE), &command.files);
+    report.challenges()[0]["runs"].as_array().unwrap().len() as u64
 }
 
-/// Limits a command to its first seed. A range of seeds, such as `3..3`, stays as it is.
-pub fn with_one_seed(line: &str) -> String {
+/// Returns a command's line with another number of seeds.
+pub fn with_seeds(line: &str, count: u64) -> String {
+    let count = count.to_string();
     let mut words: Vec<&str> = line.split_whitespace().collect();
     match words.iter().position(|word| *word == "--seeds") {
-        Some(index) if words[index + 1].contains("..") => {}
-        Some(index) => words[index + 1] = "1",
-        None => words.extend(["--seeds", "1"]),
+        Some(index) => words[index + 1] = &count,
+        None => words.extend(["--seeds", &count]),
     }
     words.join(" ")
+}
+
+/// Returns the claim in the comment of each step's command.
+pub fn claims() -> Vec<Claim> {
+    let claim = |step: &Step, command: &Command| Claim {
+        page: page_name(&step.page),
+        subject: step.title.split_once(": ").unwrap().1.to_owned(),
+        command: command.clone(),
+        outcome: Outcome::of(command),
+        symptom: None,
+    };
+    all_pages()
+        .iter()
+        .flatten()
+        .flat_map(|step| step.commands.iter().map(|command| claim(step, command)))
+        .collect()
 }
 
 #[test]
 fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
     for steps in all_pages() {
         for step in &steps {
-            let claims: Vec<Claim> = step.commands.iter().map(Claim::of).collect();
-            assert!(!claims.is_empty(), "{} has no test", step.title);
+            let outcomes: Vec<Outcome> = step.commands.iter().map(Outcome::of).collect();
+            assert!(!outcomes.is_empty(), "{} has no test", step.title);
         }
         for (before, after) in steps.iter().zip(&steps[1..]) {
             let should_fix = !STEPS_WITHOUT_A_FIX
@@ -317,44 +301,53 @@ fn test_that_maelstrom_cannot_run_is_marked() {
     }
 }
 
-/// Only the first seed runs, so a command has to reject a step with that seed.
 #[test]
-#[ignore = "compiles and simulates most steps of every lesson"]
-fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step_for_release() {
-    run_pages("fixes", |steps| {
-        let fixes = steps
+fn scripted_test_has_no_random_faults_unless_it_names_them() {
+    let suites = suites();
+    for claim in all_claims() {
+        let line = &claim.command.line;
+        let name = line.split_whitespace().nth(2).unwrap();
+        let has_faults = suites
             .iter()
-            .zip(&steps[1..])
-            .filter_map(|(before, after)| fix(before, after));
-        fixes
-            .flatten()
-            .map(|command| (command, with_one_seed(&command.line)))
-            .collect()
-    });
+            .filter(|suite| suite.name == name || suite.challenge.as_deref() == Some(name))
+            .any(|suite| suite.options.contains("--nemesis "));
+        if has_faults && line.contains("--schedule") {
+            assert!(line.contains("--nemesis "), "{claim} needs --nemesis none");
+        }
+    }
+}
+
+/// A reader's program samples other random numbers than ours, so a chosen seed would protect nobody.
+#[test]
+fn no_test_of_a_readers_program_names_its_seeds() {
+    let challenges = Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges");
+    let pages = files_in(&challenges)
+        .into_iter()
+        .filter(|folder| folder.is_dir())
+        .flat_map(|folder| files_in(&folder))
+        .filter(|file| file.extension().is_some_and(|extension| extension == "md"));
+    for page in pages {
+        let text = fs::read_to_string(&page).unwrap();
+        for line in text.lines().filter(|line| line.starts_with("eddy test ")) {
+            let (command, _) = line.split_once(" # ").unwrap_or((line, ""));
+            let names_seeds = command.contains("--seed ") || command.contains("..");
+            assert!(!names_seeds, "{page:?}: {line}");
+        }
+    }
 }
 
 /// A program in the middle of a step is in no source file, so nothing else compiles it.
 #[test]
 #[ignore = "compiles and simulates each program in the middle of a step; `make ci` runs it"]
 fn command_in_the_middle_of_a_step_gives_the_result_in_its_comment() {
-    run_pages("halves", |steps| {
-        steps
-            .iter()
-            .flat_map(|step| &step.commands)
-            .filter(|command| steps.iter().all(|step| step.source != command.source))
-            .map(|command| (command, with_one_seed(&command.line)))
-            .collect()
-    });
+    let steps: Vec<Step> = all_pages().into_iter().flatten().collect();
+    let mut claims = claims();
+    claims.retain(|claim| steps.iter().all(|step| step.source != claim.command.source));
+    assert_all_hold("halves", claims, &[Seeds::Few]);
 }
 
 #[test]
 #[ignore = "runs whole official tests"]
 fn every_command_gives_the_result_in_its_comment_on_demand() {
-    run_pages("commands", |steps| {
-        steps
-            .iter()
-            .flat_map(|step| &step.commands)
-            .map(|command| (command, command.line.clone()))
-            .collect()
-    });
+    assert_all_hold("commands", claims(), &[Seeds::AsWritten]);
 }

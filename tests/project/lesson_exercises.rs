@@ -2,8 +2,7 @@
 //!
 //! An exercise is the text up to a `</details>`, in a section whose heading starts with "Exercise". It starts from the
 //! last step of its page, and its answer is a `diff` block. A command whose comment has "after the change" must reject
-//! the unchanged program, and every command must give the result in its comment with the answer. Only the first seed
-//! runs. `LESSON=broadcast` selects one challenge.
+//! the unchanged program, and every command must give the result in its comment with the answer.
 //!
 //! Each exercise also has wrong answers, which a command must reject. They are in the challenge's `tests/rules.toml`,
 //! under a heading such as `[[exercise.README]]`, so a page has only one coding exercise. Each is an edit of the right
@@ -12,13 +11,12 @@
 use std::fs;
 use std::path::Path;
 
-use eddy_harness::skip::skipped;
 use test_support::markdown::code_blocks;
 
-use crate::compile::compile_in_starter;
-use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
+use crate::lesson_claims::{Claim, Seeds, assert_all_hold};
+use crate::lesson_commands::Outcome;
 use crate::lesson_rules::{Rule, Rules};
-use crate::lesson_steps::{Command, files_in, follow_section, is_selected, project_after};
+use crate::lesson_steps::{Command, files_in, follow_section, page_name, project_after};
 
 const AFTER_THE_CHANGE: &str = "after the change";
 
@@ -38,9 +36,32 @@ impl Exercise {
             .iter()
             .filter(|command| command.comment.contains(AFTER_THE_CHANGE))
     }
+
+    fn claims(&self) -> Vec<Claim> {
+        let claim = |subject: &str, source: &str, command: &Command, outcome| Claim {
+            page: self.page.clone(),
+            subject: subject.to_owned(),
+            command: command.with_source(source.to_owned()),
+            outcome,
+            symptom: None,
+        };
+        let before = self.goals().map(|command| {
+            let outcome = Outcome::of_mistake(command);
+            claim("before the exercise", &self.before, command, outcome)
+        });
+        let after = self.commands.iter().map(|command| {
+            let outcome = Outcome::of(command);
+            claim("after the exercise", &self.after, command, outcome)
+        });
+        let wrong_answers = self
+            .wrong_answers
+            .iter()
+            .map(|wrong| wrong.claim(&self.page, &self.after, &self.commands));
+        before.chain(after).chain(wrong_answers).collect()
+    }
 }
 
-fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
+fn exercises_of(page: &Path) -> Vec<Exercise> {
     let name = page.file_stem().unwrap().to_str().unwrap();
     let mut wrong_answers = Rules::of(page.parent().unwrap()).exercise.remove(name);
     let exercises = fs::read_to_string(page)
@@ -58,7 +79,7 @@ fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
             let before = project.program.source();
             project.program.apply(&diff);
             Exercise {
-                page: page.strip_prefix(challenges).unwrap().display().to_string(),
+                page: page_name(page),
                 before,
                 after: project.program.source(),
                 commands,
@@ -75,11 +96,14 @@ fn exercises() -> Vec<Exercise> {
     files_in(&challenges)
         .iter()
         .filter(|folder| folder.is_dir())
-        .filter(|folder| is_selected(folder))
         .flat_map(|folder| files_in(folder))
         .filter(|file| file.extension().is_some_and(|extension| extension == "md"))
-        .flat_map(|page| exercises_of(&page, &challenges))
+        .flat_map(|page| exercises_of(&page))
         .collect()
+}
+
+pub fn claims() -> Vec<Claim> {
+    exercises().iter().flat_map(Exercise::claims).collect()
 }
 
 #[test]
@@ -102,53 +126,14 @@ fn each_exercise_has_a_wrong_answer_with_a_command_and_a_symptom() {
             "{page}: no wrong answer"
         );
         for wrong in &exercise.wrong_answers {
-            wrong.remove_from(&exercise.after);
-            wrong.command(&exercise.commands);
-            assert!(wrong.symptom.is_some(), "{page}: {}", wrong.name);
+            let claim = wrong.claim(page, &exercise.after, &exercise.commands);
+            assert!(claim.symptom.is_some(), "{claim}");
         }
     }
 }
 
 #[test]
-#[ignore = "compiles and simulates two programs for each exercise; `make ci` runs it"]
-fn command_of_an_exercise_fails_before_its_answer_and_passes_after() {
-    if !can_simulate() {
-        return skipped("the lessons' commands need ptrace on Linux");
-    }
-    let mut failures = Vec::new();
-    for exercise in exercises() {
-        let page = &exercise.page;
-        let before = compile_in_starter("exercise", &exercise.before);
-        for command in exercise.goals() {
-            if rejection(command, &with_one_seed(&command.line), &before).is_none() {
-                failures.push(format!("{page}: `{}` needs no change", command.line));
-            }
-        }
-        let after = compile_in_starter("answer", &exercise.after);
-        for command in &exercise.commands {
-            if !accepts(command, &with_one_seed(&command.line), &after) {
-                failures.push(format!("{page}: the answer fails `{}`", command.line));
-            }
-        }
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
-
-#[test]
-#[ignore = "compiles and simulates a program for each wrong answer; `make ci` runs it"]
-fn wrong_answer_is_rejected_by_a_command_of_its_exercise() {
-    if !can_simulate() {
-        return skipped("the lessons' commands need ptrace on Linux");
-    }
-    let mut failures = Vec::new();
-    for exercise in exercises() {
-        for wrong in &exercise.wrong_answers {
-            let program = compile_in_starter("wrong-answer", &wrong.remove_from(&exercise.after));
-            let command = wrong.command(&exercise.commands);
-            if let Err(problem) = wrong.rejecting_line(&program, command) {
-                failures.push(format!("{}, if {}: {problem}", exercise.page, wrong.name));
-            }
-        }
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+#[ignore = "compiles and simulates several programs for each exercise; `make ci` runs it"]
+fn commands_of_an_exercise_accept_only_its_right_answer() {
+    assert_all_hold("exercises", claims(), &[Seeds::Few]);
 }

@@ -1,18 +1,17 @@
 //! Removes one rule at a time from the last program of a lesson's page, and checks that a command of that page notices.
 //!
 //! A challenge lists its rules in `tests/rules.toml`, each under the name of its page, such as `[[README]]` or
-//! `[[FAILOVER]]`. `LESSON=broadcast` selects one challenge, and `RULE=text` the rules whose names contain that text.
+//! `[[FAILOVER]]`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::Path;
-use std::{env, fs};
 
-use eddy_harness::skip::skipped;
 use serde::Deserialize;
 
-use crate::compile::compile_in_starter;
-use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
-use crate::lesson_steps::{Command, Step, files_in, follow_lesson, is_selected};
+use crate::lesson_claims::Claim;
+use crate::lesson_commands::Outcome;
+use crate::lesson_steps::{Command, Step, files_in, follow_lesson, page_name};
 
 /// The contents of a `rules.toml`. The keys are the names of pages.
 #[derive(Default, Deserialize)]
@@ -37,7 +36,7 @@ impl Rules {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rule {
-    pub name: String,
+    name: String,
     /// Code that occurs once in the program. Its lines are not indented.
     correct: String,
     /// The code that takes its place.
@@ -45,39 +44,31 @@ pub struct Rule {
     /// A part of the command that must fail, such as the name of its schedule. The last match on the page counts.
     command: String,
     /// Text that the failure's JSON report must contain, such as the message of a panic.
-    pub symptom: Option<String>,
+    symptom: Option<String>,
 }
 
 impl Rule {
-    pub fn remove_from(&self, source: &str) -> String {
+    /// Returns the claim that one of `commands` rejects `source` without this rule.
+    pub fn claim<'a>(
+        &self,
+        page: &str,
+        source: &str,
+        commands: impl IntoIterator<Item = &'a Command>,
+    ) -> Claim {
         assert_eq!(source.matches(&self.correct).count(), 1, "{}", self.name);
         let source = source.replace(&self.correct, &self.wrong);
-        format!("#![allow(unused)]\n{source}")
-    }
-
-    pub fn command<'a>(&self, commands: impl IntoIterator<Item = &'a Command>) -> &'a Command {
-        commands
+        let command = commands
             .into_iter()
             .filter(|command| command.line.contains(&self.command))
             .last()
-            .unwrap_or_else(|| panic!("no command has `{}`", self.command))
-    }
-
-    /// Returns the line that rejects a program without this rule. That is only the command's first seed, if it suffices.
-    pub fn rejecting_line(&self, program: &Path, command: &Command) -> Result<String, String> {
-        let mut problem = format!("`{}` does not fail", command.line);
-        for line in [with_one_seed(&command.line), command.line.clone()] {
-            let Some(report) = rejection(command, &line, program) else {
-                continue;
-            };
-            match &self.symptom {
-                Some(symptom) if !report.to_string().contains(symptom) => {
-                    problem = format!("`{line}` does not report \"{symptom}\": {report:#}");
-                }
-                _ => return Ok(line),
-            }
+            .unwrap_or_else(|| panic!("no command has `{}`", self.command));
+        Claim {
+            page: page.to_owned(),
+            subject: format!("mistake \"{}\"", self.name),
+            command: command.with_source(format!("#![allow(unused)]\n{source}")),
+            outcome: Outcome::of_mistake(command),
+            symptom: self.symptom.clone(),
         }
-        Err(problem)
     }
 }
 
@@ -85,9 +76,6 @@ impl Rule {
 fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
     let mut pages = Vec::new();
     for folder in files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges")) {
-        if !is_selected(&folder) {
-            continue;
-        }
         for (name, rules) in Rules::of(&folder).pages {
             let page = folder.join(format!("{name}.md"));
             let steps: Vec<Step> = follow_lesson(&folder)
@@ -102,51 +90,37 @@ fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
     pages
 }
 
-#[test]
-fn each_rule_names_one_place_and_a_command() {
+/// Returns the claims that each rule's command rejects the program without the rule, and accepts the one with it.
+pub fn claims() -> Vec<Claim> {
+    let mut claims: Vec<Claim> = Vec::new();
     for (steps, rules) in pages() {
+        let last = steps.last().unwrap();
+        let page = page_name(&last.page);
+        let mut accepting_lines: BTreeSet<String> = last
+            .commands
+            .iter()
+            .filter(|command| command.source == last.source)
+            .map(|command| command.line.clone())
+            .collect();
         for rule in rules {
-            rule.remove_from(&steps.last().unwrap().source);
-            rule.command(steps.iter().flat_map(|step| &step.commands));
+            let commands = steps.iter().flat_map(|step| &step.commands);
+            let mistake = rule.claim(&page, &last.source, commands);
+            if accepting_lines.insert(mistake.command.line.clone()) {
+                claims.push(Claim {
+                    page: page.clone(),
+                    subject: "the last step".to_owned(),
+                    command: mistake.command.with_source(last.source.clone()),
+                    outcome: Outcome::of(&mistake.command),
+                    symptom: None,
+                });
+            }
+            claims.push(mistake);
         }
     }
+    claims
 }
 
 #[test]
-#[ignore = "compiles and simulates a program for each rule"]
-fn program_without_a_rule_is_rejected_by_a_command_of_its_lesson_for_release() {
-    if !can_simulate() {
-        return skipped("the lessons' commands need ptrace on Linux");
-    }
-    let selection = env::var("RULE").unwrap_or_default();
-    let pages = pages();
-    assert!(
-        selection.is_empty()
-            || pages
-                .iter()
-                .flat_map(|(_, rules)| rules)
-                .any(|rule| rule.name.contains(&selection)),
-        "no rule's name contains RULE={selection:?}"
-    );
-    let mut failures = Vec::new();
-    for (steps, rules) in pages {
-        let Step { title, source, .. } = steps.last().unwrap();
-        let correct = compile_in_starter("all-rules", source);
-        let mut tried = BTreeSet::new();
-        for rule in rules.iter().filter(|rule| rule.name.contains(&selection)) {
-            let command = rule.command(steps.iter().flat_map(|step| &step.commands));
-            let program = compile_in_starter("missing-rule", &rule.remove_from(source));
-            match rule.rejecting_line(&program, command) {
-                Ok(line) => {
-                    if tried.insert(line.clone()) && !accepts(command, &line, &correct) {
-                        failures.push(format!("{title} fails `{line}`"));
-                    }
-                }
-                Err(problem) => {
-                    failures.push(format!("{title}, without \"{}\": {problem}", rule.name));
-                }
-            }
-        }
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+fn each_rule_names_one_place_and_a_command() {
+    assert!(!claims().is_empty());
 }

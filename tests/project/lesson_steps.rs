@@ -23,11 +23,12 @@ pub struct Step {
     file: String,
     /// The reader's program at the end of the step.
     pub source: String,
-    /// The tests from here to the next step, such as those under "Why it is correct", but not those of exercises.
+    /// The tests from here to the next step, such as those under "Why it is correct", but not those of coding exercises.
     pub commands: Vec<Command>,
 }
 
 /// A line such as `eddy test 3c --bin target/debug/my-node    # not solved`.
+#[derive(Clone)]
 pub struct Command {
     pub line: String,
     pub comment: String,
@@ -37,6 +38,17 @@ pub struct Command {
     pub quoted_logs: String,
     /// The name and content of each file that the text has written so far, such as a schedule.
     pub files: BTreeMap<String, String>,
+}
+
+impl Command {
+    /// Returns this command for another program, whose logs the lesson does not quote.
+    pub fn with_source(&self, source: String) -> Command {
+        Command {
+            source,
+            quoted_logs: String::new(),
+            ..self.clone()
+        }
+    }
 }
 
 /// What the reader has typed.
@@ -96,6 +108,12 @@ pub fn all_pages() -> Vec<Vec<Step>> {
         .collect()
 }
 
+/// Returns a name such as `lin-kv/RAFT.md`.
+pub fn page_name(page: &Path) -> String {
+    let challenges = Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges");
+    page.strip_prefix(challenges).unwrap().display().to_string()
+}
+
 pub fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
     fs::read_dir(directory)
         .unwrap()
@@ -153,10 +171,15 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
             None
         };
         let Some(file) = quoted_file else {
-            if !heading.starts_with("Exercise")
-                && let Some(step) = steps.last_mut()
-            {
-                for block in code_blocks(section).filter(|block| block.info == "sh") {
+            if let Some(step) = steps.last_mut() {
+                // An exercise ends with its folded answer. The tests of a coding exercise are for another program.
+                let texts = section
+                    .split("</details>")
+                    .filter(|text| !(heading.starts_with("Exercise") && text.contains("```diff")));
+                for block in texts
+                    .flat_map(code_blocks)
+                    .filter(|block| block.info == "sh")
+                {
                     step.commands.extend(follow_shell(&block.content, project));
                 }
             }

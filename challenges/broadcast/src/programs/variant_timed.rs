@@ -1,4 +1,5 @@
-//! Step 5 with timed batches. The lesson's "Beyond the challenge" uses it to show one idea of the hardened solution.
+//! Step 5 with timed batches. The lesson's "Beyond the challenge" uses it to show what timing saves. It can miss
+//! the maximum latency of 3d, because a leaf has to guess the time of the first round.
 //!
 //! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. At regular
 //! intervals, the hub sends a *round* of batches, one to each leaf. Each leaf schedules its own batch so that the batch
@@ -11,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use glomers::prelude::*;
 
-/// The time between two rounds. One round and two hops must fit into the 600 ms of 3d.
+/// The time between two rounds. One round and two hops fit into the 600 ms of 3d, but a batch that
+/// misses its round waits for another.
 const ROUND_INTERVAL: Duration = Duration::from_millis(385);
 
 /// A leaf's batch should reach the hub this long before the next round.

@@ -90,7 +90,6 @@ fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
     let steps = [
         (Strategy::Star, 25.0),
         (Strategy::Batches, 3.6),
-        (Strategy::Timed, 2.2),
         (Strategy::Hardened, 1.2),
     ];
     for (step, max_messages_per_op) in steps {
@@ -98,4 +97,15 @@ fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
         assert!(run.messages_per_op() < max_messages_per_op, "{step:?}");
         assert!(run.stable_latency(1.0) < ms(600), "{step:?}");
     }
+}
+
+#[test]
+fn timed_batches_save_messages_and_take_at_most_two_rounds_and_two_hops() {
+    for_seeds(2, |seed| {
+        let run = |step| cluster(seed, 25, step).run(load().time_limit(secs(5)));
+        let timed = run(Strategy::Timed);
+        timed.assert_valid();
+        assert!(timed.messages_per_op() < run(Strategy::Batches).messages_per_op());
+        assert!(timed.stable_latency(1.0) <= ms(970));
+    });
 }

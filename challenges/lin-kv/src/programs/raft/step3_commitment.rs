@@ -238,9 +238,17 @@ impl Server {
         if self.timer.is_zero() {
             match self.role {
                 Role::Follower | Role::Candidate => self.start_election(cx),
+                // A read changes nothing, so it serves as the empty entry of §8.
+                Role::Leader if self.awaits_own_entry() => drop(self.propose(Operation::Read, cx)),
                 Role::Leader => self.replicate(cx),
             }
         }
+    }
+
+    /// Returns whether the log ends with uncommitted entries from an earlier term. Only a later
+    /// entry from the current term can commit them.
+    fn awaits_own_entry(&self) -> bool {
+        self.commit_index < self.last_log_index() && self.last_log_term() < self.current_term
     }
 
     // Rules for candidates
