@@ -210,6 +210,8 @@ pub(super) struct Wait {
     stall_timeout: Duration,
     request_timeout: Duration,
     attempts: Vec<Attempt>,
+    /// The end of the first round in which a request timed out.
+    first_timeout_round_ended_at: Option<Duration>,
     first_late_reply_at: Option<Duration>,
     last_late_reply_at: Option<Duration>,
     /// Whether a reply has lacked acknowledged data.
@@ -240,17 +242,18 @@ impl Wait {
     }
 
     /// Returns whether the earlier rounds failed only because their timeout was shorter than the cluster's usual latency.
-    /// Such rounds do not show that the cluster was still recovering. `latency` is that of the round that succeeded.
-    pub fn was_only_impatient(&self, latency: Duration) -> bool {
+    /// Such rounds do not show that the cluster was still recovering. `round_length` is how long the successful round took.
+    pub fn was_only_impatient(&self, round_length: Duration) -> bool {
         let has_refusal = self
             .attempts
             .iter()
             .any(|attempt| attempt.has_reply && !attempt.is_served);
         // The check notices a late reply only at the end of a later round.
-        let deadline = self.started_at + 2 * latency + MIN_REQUEST_TIMEOUT;
-        !has_refusal
-            && !self.has_seen_missing_data
-            && self.first_late_reply_at.is_some_and(|at| at <= deadline)
+        let is_reply_prompt = self
+            .first_late_reply_at
+            .zip(self.first_timeout_round_ended_at)
+            .is_some_and(|(noticed_at, ended_at)| noticed_at <= ended_at + 2 * round_length);
+        !has_refusal && !self.has_seen_missing_data && is_reply_prompt
     }
 
     /// Returns whether a node served a request in the second half of the stall.
@@ -343,6 +346,7 @@ impl RecoveryCheck<'_, '_> {
             stall_timeout,
             request_timeout: MIN_REQUEST_TIMEOUT.max(self.plan.latency.mean() * 10),
             attempts: Vec::new(),
+            first_timeout_round_ended_at: None,
             first_late_reply_at: None,
             last_late_reply_at: None,
             has_seen_missing_data: false,
@@ -389,6 +393,10 @@ impl RecoveryCheck<'_, '_> {
                     duration: self.runner.now() - started_at,
                 });
             }
+        }
+        if results.iter().any(|result| result.reply.is_none()) {
+            wait.first_timeout_round_ended_at
+                .get_or_insert(self.runner.now());
         }
         if let Some(timed_out_at) = self.runner.calls.earliest_answered_timeout.take() {
             wait.record_late_reply(timed_out_at, self.runner.now());

@@ -57,7 +57,7 @@ impl RecoveryCheck<'_, '_> {
             let timing = SuccessTiming {
                 round_started_at: at,
                 duration: round.duration,
-                is_first_round: is_first_round || wait.was_only_impatient(round.duration),
+                is_first_round: is_first_round || wait.was_only_impatient(now - at),
             };
             self.all_nodes_accept_writes |= round.accepting_nodes.len() == self.nodes.len();
             round
