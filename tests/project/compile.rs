@@ -122,7 +122,7 @@ impl Runtime {
     }
 }
 
-/// Compiles `text` to the file `product` in the directory `name`, and returns that file's path.
+/// Compiles `text` to the file `product` in the directory `name`, which may be absolute, and returns that file's path.
 fn rustc(
     name: &str,
     text: &str,
@@ -130,7 +130,9 @@ fn rustc(
     dependencies: &[&str],
     options: &[&str],
 ) -> PathBuf {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{name}"));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("one-file")
+        .join(name);
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("main.rs"), text).unwrap();
 

@@ -111,9 +111,8 @@ impl fmt::Display for Claim {
     }
 }
 
-/// Checks each selected claim once for each of `starts`, on all cores, and panics if one holds too rarely. `test` must
-/// be unique, because it names the directories of the programs.
-pub fn assert_all_hold(test: &str, mut claims: Vec<Claim>, starts: &[Seeds]) {
+/// Checks each selected claim once for each of `starts`, on all cores, and panics if one holds too rarely.
+pub fn assert_all_hold(mut claims: Vec<Claim>, starts: &[Seeds]) {
     if !can_simulate() {
         return skipped("the lessons' commands need ptrace on Linux");
     }
@@ -129,10 +128,11 @@ pub fn assert_all_hold(test: &str, mut claims: Vec<Claim>, starts: &[Seeds]) {
     }
     let queue = Mutex::new(by_source.into_iter());
     let next_program = || queue.lock().unwrap().next();
-    let work = |worker: usize| {
+    let work = || {
+        let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let mut failures = Vec::new();
         while let Some(((_, source), claims)) = next_program() {
-            let program = compile_in_starter(&format!("{test}-{worker}"), source);
+            let program = compile_in_starter(directory.path().to_str().unwrap(), source);
             let failure = |claim| measure(claim, &program, starts).err();
             failures.extend(claims.into_iter().filter_map(failure));
         }
@@ -140,9 +140,7 @@ pub fn assert_all_hold(test: &str, mut claims: Vec<Claim>, starts: &[Seeds]) {
     };
     let failures: Vec<String> = thread::scope(|scope| {
         let cores = thread::available_parallelism().map_or(1, NonZero::get);
-        let workers: Vec<_> = (0..cores)
-            .map(|worker| scope.spawn(move || work(worker)))
-            .collect();
+        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
         workers
             .into_iter()
             .flat_map(|worker| worker.join().unwrap())
@@ -210,7 +208,7 @@ fn number_in(variable: &str) -> Option<u64> {
 #[test]
 #[ignore = "compiles and simulates every program of every lesson"]
 fn every_claim_holds_from_the_seed_of_this_version_for_release() {
-    assert_all_hold("version", all_claims(), &[Seeds::From(version_seed())]);
+    assert_all_hold(all_claims(), &[Seeds::From(version_seed())]);
 }
 
 #[test]
@@ -220,5 +218,5 @@ fn every_claim_holds_from_many_first_seeds_on_demand() {
     let starts: Vec<Seeds> = (0..number_in("STARTS").unwrap_or(20))
         .map(|index| Seeds::From(first + index * SEED_SPACING))
         .collect();
-    assert_all_hold("rates", all_claims(), &starts);
+    assert_all_hold(all_claims(), &starts);
 }

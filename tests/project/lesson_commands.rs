@@ -213,7 +213,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for challenge in self.challenges() {
             let text = |key: &str| challenge[key].as_str().unwrap_or_default();
-            write!(f, "{}. {}", text("status"), text("reason"))?;
+            write!(f, "{}. {} ", text("status"), text("reason"))?;
         }
         Ok(())
     }
@@ -343,11 +343,11 @@ fn command_in_the_middle_of_a_step_gives_the_result_in_its_comment() {
     let steps: Vec<Step> = all_pages().into_iter().flatten().collect();
     let mut claims = claims();
     claims.retain(|claim| steps.iter().all(|step| step.source != claim.command.source));
-    assert_all_hold("halves", claims, &[Seeds::Few]);
+    assert_all_hold(claims, &[Seeds::Few]);
 }
 
 #[test]
 #[ignore = "runs whole official tests"]
 fn every_command_gives_the_result_in_its_comment_on_demand() {
-    assert_all_hold("commands", claims(), &[Seeds::AsWritten]);
+    assert_all_hold(claims(), &[Seeds::AsWritten]);
 }

@@ -135,5 +135,5 @@ fn each_exercise_has_a_wrong_answer_with_a_command_and_a_symptom() {
 #[test]
 #[ignore = "compiles and simulates several programs for each exercise; `make ci` runs it"]
 fn commands_of_an_exercise_accept_only_its_right_answer() {
-    assert_all_hold("exercises", claims(), &[Seeds::Few]);
+    assert_all_hold(claims(), &[Seeds::Few]);
 }
