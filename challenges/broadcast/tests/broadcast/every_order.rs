@@ -8,8 +8,6 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
 
-/// Two clients each broadcast a value. When a schedule ends, the nodes keep running for a while. A final read on every
-/// node must then return both values.
 #[test]
 #[ignore = "an exhaustive search"]
 fn values_reach_every_node_in_every_schedule() {
@@ -17,7 +15,19 @@ fn values_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     // Long test runs, such as `make sim`, also lose a message.
     let scope = scope.in_long_runs(|scope| scope.losses(1));
-    let exploration = explore(&scope, |schedule| {
+    search(&scope);
+}
+
+#[test]
+#[ignore = "an exhaustive search that takes minutes"]
+fn every_schedule_with_two_timeouts_passes_on_demand() {
+    search(&Scope::new().timeouts(2).schedules_max(10_000_000));
+}
+
+/// Two clients each broadcast a value. When a schedule ends, the nodes keep running for a while. A final read on every
+/// node must then return both values.
+fn search(scope: &Scope) {
+    let exploration = explore(scope, |schedule| {
         // `Windows` sets how long a node may delay values to batch them.
         let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());
         let load = Load::of(workload::Broadcast)

@@ -24,12 +24,12 @@ use eddy_harness::nemesis::{Fault, Kill, Partition, Pause};
 use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::warning::RecoveryStatus;
 use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 use reads::{assert_reads_are_fresh, backward_read_fraction};
 use test_support::search::{Bound, search};
-use test_support::seeds::has_default_seeds;
 
 fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
     move |_| GCounter::new(ack, ack.period())
@@ -224,21 +224,24 @@ fn concurrent_adds_are_batched() {
 }
 
 /// With a mean latency of 400 ms, some requests to seq-kv time out, so nodes retry their writes. If a retry counted an
-/// add twice, the run would be invalid.
+/// add twice, the run would be invalid. A refresh takes several such round trips, so the final reads can all miss
+/// their deadline. The recovery check waits longer, and must read the right sum.
 #[test]
 fn retried_write_is_applied_once() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::SeqKv))
             .latency(Latency::exponential(ms(400)))
+            .check_convergence()
             .record_all_messages()
             .run(load());
         print_metrics(&run);
         run.assert_safe();
-        // With a few seeds, every final read times out.
-        if has_default_seeds() {
-            run.assert_valid();
-        }
+        let status = run.recovery().status;
+        assert!(matches!(
+            status,
+            RecoveryStatus::Recovered | RecoveryStatus::Slow
+        ));
         let events = run.journal().events().iter();
         let mut distinct_writes = BTreeSet::new();
         let mut retry_count = 0;

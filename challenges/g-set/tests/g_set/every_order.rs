@@ -8,8 +8,6 @@ use eddy_harness::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 
-/// Two clients add one element each. After each schedule, the cluster gets time to converge. A read on any node must
-/// then return both elements.
 #[test]
 #[ignore = "an exhaustive search"]
 fn elements_reach_every_node_in_every_schedule() {
@@ -17,7 +15,19 @@ fn elements_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     // Long test runs (`make sim`) also allow one lost message.
     let scope = scope.in_long_runs(|scope| scope.losses(1));
-    let exploration = explore(&scope, |schedule| {
+    search(&scope);
+}
+
+#[test]
+#[ignore = "an exhaustive search that takes minutes"]
+fn every_schedule_with_two_timeouts_passes_on_demand() {
+    search(&Scope::new().timeouts(2).schedules_max(10_000_000));
+}
+
+/// Two clients add one element each. After each schedule, the cluster gets time to converge. A read on any node must
+/// then return both elements.
+fn search(scope: &Scope) {
+    let exploration = explore(scope, |schedule| {
         let make_node = |cx: &Context| GSet::new(cx, Windows::every(ROUND));
         let load = Load::of(workload::GSet)
             .client(0, ["add 1"])

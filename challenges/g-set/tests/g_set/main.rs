@@ -49,7 +49,7 @@ fn print_metrics(run: &Run) {
 
 #[test]
 fn fault_free_run_meets_latency_and_message_targets() {
-    for seed in (0..3).map(Seed) {
+    for_each_seed(|seed| {
         let run = cluster(seed).run(load());
         print_metrics(&run);
         run.assert_valid();
@@ -57,7 +57,7 @@ fn fault_free_run_meets_latency_and_message_targets() {
         assert!(run.messages_per_op() < 0.25, "{}", run.messages_per_op());
         assert!(run.stable_latency(0.5) < ms(400));
         assert!(run.stable_latency(1.0) < ms(800));
-    }
+    });
 }
 
 /// No algorithm can deliver an element across a partition, so the partitions put a lower bound on each element's
@@ -127,7 +127,7 @@ fn elements_survive_an_unreliable_network() {
         run.assert_valid();
         let net = run.net();
         assert!(net.lost > 0 && net.duplicated > 0 && net.delayed > 0);
-        assert!(run.messages_per_op() < 1.0, "{}", run.messages_per_op());
+        assert!(run.messages_per_op() < 0.8, "{}", run.messages_per_op());
     });
 }
 

@@ -6,7 +6,6 @@ use eddy_harness::nemesis::{
     Target,
 };
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
-use test_support::seeds::has_default_seeds;
 
 use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Variant, analysis, cluster, load};
 
@@ -37,10 +36,7 @@ fn assert_lease_survives(
         let split_brain_duration = analysis(&run).split_brain();
         assert_eq!(split_brain_duration, ms(0));
         assert_eq!(run.protocol_violations(), 0);
-        // The times of the faults are random, so with some seeds too few occur.
-        if has_default_seeds() {
-            assert!(faults_had_effect(&run), "the fault never occurred");
-        }
+        assert!(faults_had_effect(&run), "the fault never occurred");
     });
 }
 
@@ -58,28 +54,35 @@ fn fault_free_cluster_keeps_its_first_leader() {
     });
 }
 
+/// Applies `fault` to the leader at random times, and in other runs twice for 3 s. Only the latter must replace the
+/// leader, because a random fault can end before the lease does.
+fn assert_leader_is_replaced(fault: LeaderFault, has_occurred: fn(&Run) -> bool) {
+    assert_lease_survives(
+        |claim| vec![LeaderNemesis::new(fault, claim).every(secs(2))],
+        has_occurred,
+    );
+    let for_three_secs = |claim: &LatestClaim, start: u64| {
+        LeaderNemesis::new(fault, claim).between(secs(start), secs(start + 3))
+    };
+    assert_lease_survives(
+        |claim| vec![for_three_secs(claim, 2), for_three_secs(claim, 8)],
+        |run| analysis(run).tenures().len() > 2,
+    );
+}
+
 #[test]
 fn killed_leader_is_replaced() {
-    assert_lease_survives(
-        |claim| vec![LeaderNemesis::new(LeaderFault::Kill, claim).every(secs(2))],
-        |run| run.kills() > 0 && analysis(run).tenures().len() > 2,
-    );
+    assert_leader_is_replaced(LeaderFault::Kill, |run| run.kills() > 0);
 }
 
 #[test]
 fn paused_leader_does_not_cause_split_brain() {
-    assert_lease_survives(
-        |claim| vec![LeaderNemesis::new(LeaderFault::Pause, claim).every(secs(2))],
-        |run| run.pauses() > 0 && analysis(run).tenures().len() > 2,
-    );
+    assert_leader_is_replaced(LeaderFault::Pause, |run| run.pauses() > 0);
 }
 
 #[test]
 fn isolated_leader_steps_down_before_failover() {
-    assert_lease_survives(
-        |claim| vec![LeaderNemesis::new(LeaderFault::Isolate, claim).every(secs(2))],
-        |run| run.net().dropped > 0 && analysis(run).tenures().len() > 2,
-    );
+    assert_leader_is_replaced(LeaderFault::Isolate, |run| run.net().dropped > 0);
 }
 
 #[test]

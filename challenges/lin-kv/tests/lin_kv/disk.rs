@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::{Event, Latency};
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
+use eddy_harness::warning::RecoveryStatus;
 use raft::Disks;
 use test_support::seeds::has_default_seeds;
 use tokio::time::sleep;
@@ -60,13 +61,16 @@ fn slow_disks_do_not_depose_the_leader() {
                     slow_disks.set_sync_time(sync_time);
                     std::future::pending().await
                 })
+                .check_convergence()
                 .record_all_messages()
                 .run(load(3).rate(20.0).concurrency(6));
             run.assert_safe();
-            // So few requests complete that with some seeds no `cas` succeeds.
-            if has_default_seeds() {
-                run.assert_valid();
-            }
+            // The workload's clients give up after a second, but those of the recovery check wait.
+            let status = run.recovery().status;
+            assert!(matches!(
+                status,
+                RecoveryStatus::Recovered | RecoveryStatus::Slow
+            ));
             let is_pre_vote = |event: &&Event| format!("{event:?}").contains("pre_vote");
             let events = run.journal().events();
             let mut pre_votes = events.iter().filter(is_pre_vote);

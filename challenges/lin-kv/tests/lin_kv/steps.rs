@@ -23,9 +23,13 @@ const CRASH: &str = r#"
     {"at": 7, "do": "restart", "node": "n0"}
 "#;
 
-/// Node n0 is cut off from the other nodes, but not from its clients.
+/// Node n0 is cut off from the other nodes, but not from its clients. Meanwhile, one client overwrites a key on the
+/// other side, and another reads it from n0.
 const PARTITION: &str = r#"
+    {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0"], ["n1", "n2"]]}
+    {"at": 5.5, "do": "request", "node": "n1", "body": {"type": "write", "key": "x", "value": 2}}
+    {"at": 6.5, "do": "request", "node": "n0", "body": {"type": "read", "key": "x"}}
     {"at": 7, "do": "heal"}
 "#;
 
@@ -98,8 +102,8 @@ fn successor_strategy_survives_a_crash_but_not_a_partition() {
         let crash_run = run(Strategy::Successor, seed, LATENCY, CRASH);
         crash_run.assert_valid();
         assert!(answered_fraction(&crash_run, secs(5), secs(7)) > 0.9);
+        assert_not_linearizable(&run(Strategy::Successor, seed, LATENCY, PARTITION));
     });
-    assert_not_linearizable(&run(Strategy::Successor, Seed(0), LATENCY, PARTITION));
 }
 
 #[test]

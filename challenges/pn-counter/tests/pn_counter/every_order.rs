@@ -7,7 +7,6 @@ use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 
-/// After each schedule, the nodes get time to converge. A read on any node must then return the sum of both additions.
 #[test]
 #[ignore = "an exhaustive search"]
 fn sum_is_correct_under_every_schedule() {
@@ -15,7 +14,18 @@ fn sum_is_correct_under_every_schedule() {
     let scope = Scope::new().timeouts(1);
     // Long test runs, such as `make sim`, also allow one lost message.
     let scope = scope.in_long_runs(|scope| scope.losses(1));
-    let exploration = explore(&scope, |schedule| {
+    search(&scope);
+}
+
+#[test]
+#[ignore = "an exhaustive search that takes minutes"]
+fn every_schedule_with_two_timeouts_passes_on_demand() {
+    search(&Scope::new().timeouts(2).schedules_max(10_000_000));
+}
+
+/// After each schedule, the nodes get time to converge. A read on any node must then return the sum of both additions.
+fn search(scope: &Scope) {
+    let exploration = explore(scope, |schedule| {
         // The nodes gossip at the fixed interval `ROUND`.
         let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));
         let load = Load::of(workload::PnCounter)

@@ -7,7 +7,6 @@ use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 
-/// One client writes two registers in each of its transactions, while another client reads both registers.
 #[test]
 #[ignore = "an exhaustive search"]
 fn reads_are_atomic_in_every_schedule() {
@@ -16,7 +15,18 @@ fn reads_are_atomic_in_every_schedule() {
     let scope = Scope::new()
         .timeouts(1)
         .in_long_runs(|scope| scope.losses(1));
-    let exploration = explore(&scope, |schedule| {
+    search(&scope);
+}
+
+#[test]
+#[ignore = "an exhaustive search that takes minutes"]
+fn every_schedule_with_two_timeouts_passes_on_demand() {
+    search(&Scope::new().timeouts(2).schedules_max(10_000_000));
+}
+
+/// One client writes two registers in each of its transactions, while another client reads both registers.
+fn search(scope: &Scope) {
+    let exploration = explore(scope, |schedule| {
         // The nodes replicate their writes every 100 ms.
         let make_node = |cx: &Context| Registers::new(cx, ms(100));
         let load = Load::of(workload::TxnRwRegister)
