@@ -3,6 +3,7 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use eddy_harness::edn::Value;
 use eddy_harness::history::Operation;
 use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Pause, Target};
 use eddy_harness::net::Latency;
@@ -39,14 +40,27 @@ fn recovery_time(run: &Run) -> Duration {
             .min()
             .unwrap_or_else(|| panic!("{name} ran no job from n0 after the fault"))
     });
-    // A few long jobs can time out behind the backlog of the fault.
-    let failures = new_jobs()
-        .filter(|(_, reply)| worker(*reply).is_none())
-        .count();
-    assert!(
-        failures * 50 < new_jobs().count(),
-        "{failures} new jobs failed"
-    );
+    // Long jobs go last, so they can time out behind the backlog of the fault. How many do depends on the seed's sizes.
+    let units = |invocation: &Operation| {
+        invocation
+            .value
+            .get("units")
+            .and_then(Value::as_int)
+            .unwrap()
+    };
+    let mut sizes: Vec<i64> = new_jobs()
+        .map(|(invocation, _)| units(invocation))
+        .collect();
+    sizes.sort_unstable();
+    let median_size = sizes[sizes.len() / 2];
+    for (invocation, completion) in new_jobs().filter(|(_, reply)| worker(*reply).is_none()) {
+        let error = completion.and_then(|completion| completion.error.as_deref());
+        assert_eq!(error, Some(&Value::keyword("net-timeout")));
+        assert!(
+            units(invocation) > median_size,
+            "a short job timed out: {invocation:?}"
+        );
+    }
     let recovered_at = first_completions.max();
     recovered_at.expect("the cluster has workers") - FAULT_END
 }

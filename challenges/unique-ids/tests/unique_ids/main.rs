@@ -151,7 +151,8 @@ fn ids_sort_by_time_across_restarts() {
     for_each_seed(|seed| {
         let run = cluster(seed)
             .nemesis(Kill::one().every(ms(500)))
-            .run(load());
+            // A client blocks for 5 s whenever its node is down, so a few clients would get few IDs.
+            .run(load().concurrency(600));
         run.assert_valid();
         assert!(run.kills() > 5, "{} kills", run.kills());
         assert_sorted_by_time(&run);

@@ -1,9 +1,10 @@
 //! Tests that the steps of the lesson behave as the lesson describes. Each step is a `Strategy` for generating IDs.
 
 use eddy_harness::check::Verdict;
-use eddy_harness::nemesis::{ClockSkew, Fault};
+use eddy_harness::edn::Value;
+use eddy_harness::nemesis::{Action, ClockSkew, Fault, FaultContext, FaultRecord};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Run, Simulation, for_seeds, ms};
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::Context;
 use unique_ids::strategy::Strategy;
@@ -30,8 +31,34 @@ fn with_clock_skew(simulation: Simulation) -> Simulation {
     simulation.nemesis(ClockSkew::up_to_ms(3000).every(ms(300)))
 }
 
-fn with_restart_and_clock_skew(simulation: Simulation) -> Simulation {
-    with_clock_skew(with_restart(simulation))
+/// Sets n0's clock back by 3 s.
+struct ClockSetBack;
+
+impl Fault for ClockSetBack {
+    fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+        set_clock_of_n0(cx, -3000, "bump-clock")
+    }
+
+    fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+        set_clock_of_n0(cx, 0, "reset-clock")
+    }
+
+    fn name(&self) -> String {
+        "n0's clock is set back".to_owned()
+    }
+}
+
+fn set_clock_of_n0(cx: &mut FaultContext<'_>, offset_ms: i64, f: &'static str) -> FaultRecord {
+    cx.actions.push(Action::SetClock(0, offset_ms));
+    FaultRecord {
+        f,
+        request: Value::Nil,
+        result: Value::from(offset_ms),
+    }
+}
+
+fn with_restart_into_the_past(simulation: Simulation) -> Simulation {
+    with_restart(simulation).nemesis(ClockSetBack.between(secs(5), secs(8)))
 }
 
 fn run(strategy: Strategy, add_faults: AddFaults, seed: Seed) -> Run {
@@ -49,7 +76,7 @@ fn later_steps_fix_duplicate_ids_of_earlier_steps() {
         (Strategy::Clock, no_faults, Strategy::Timestamp),
         (
             Strategy::Timestamp,
-            with_restart_and_clock_skew,
+            with_restart_into_the_past,
             Strategy::Hardened,
         ),
     ];
