@@ -16,9 +16,11 @@ use super::{Analysis, Verdict};
 use crate::check::stats::{Counts, NEVER_OK};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::phases::RECOVERY_PERIOD;
 use crate::trace::fault_intervals;
 use crate::workload::Workload;
+
+/// How long a cluster may take to recover from a fault. Maelstrom waits this long before its final reads.
+pub(crate) const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 
 /// An operation has a field with this name if its request was deliberately sent to an isolated node. A correct node may
 /// leave such a request unanswered. These requests come from the *adversary*, a nemesis that attacks the leader.

@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::nemesis::Nemesis;
 use crate::runner::Runner;
-
-/// The length of the phase, which is Maelstrom's.
-pub(crate) const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 
 /// Returns the time at which the faults ended.
 pub(super) async fn run(runner: &mut Runner<'_>, nemesis: &mut Nemesis) -> Result<Duration> {

@@ -30,6 +30,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::audits::{Audits, Visibility};
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::host::{Host, TooManyMessages};
 use crate::net::FaultId;
 use crate::observer::{Event, Observer};
@@ -41,7 +42,6 @@ use progress::ProgressReporter;
 use recovery::{EarlierPhases, TrafficCounts};
 use storm::StormWatch;
 
-pub(crate) use heal::RECOVERY_PERIOD;
 pub use outcome::Outcome;
 pub use plan::Plan;
 #[doc(hidden)]

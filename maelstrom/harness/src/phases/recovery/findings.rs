@@ -6,7 +6,7 @@ use super::RecoveryCheck;
 use super::conditions::RecoveryPeriod;
 use super::refusals::Refusals;
 use super::wait::{Failure, Stalled, SuccessTiming, WaitOutcome};
-use crate::phases::heal::RECOVERY_PERIOD;
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::trace::{Stall, Symptom};
 use crate::warning::{RecoveryStatus, WarningKind};
 

@@ -43,10 +43,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::heal::RECOVERY_PERIOD;
 use super::load::Commands;
 use super::{Outcome, Plan};
 use crate::audits::Audits;
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::history::{History, Kind, Operation, Process};
 use crate::nemesis::{Nemesis, end_partition};
 use crate::net::FaultId;

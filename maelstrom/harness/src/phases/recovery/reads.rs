@@ -113,7 +113,7 @@ impl RecoveryCheck<'_, '_> {
             states.retain(|state| !self.pending_nodes(state).is_empty());
             let now = self.runner.now();
             if states.is_empty() {
-                timing.is_first_round |= wait.was_only_impatient(timing.duration);
+                timing.is_first_round |= wait.was_only_impatient(now - timing.round_started_at);
                 return Ok(WaitOutcome::Succeeded(timing));
             }
             if let Some(stall_time) = wait.stalled_for(now) {

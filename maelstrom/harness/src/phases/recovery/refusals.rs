@@ -27,13 +27,13 @@ use anyhow::Result;
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
 use super::wait::Dispatch;
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;
 use crate::generator::Access;
 use crate::history::{Kind, Operation};
 use crate::phases::Plan;
-use crate::phases::heal::RECOVERY_PERIOD;
 use crate::workload::DataModel;
 use crate::workload::read_back::Reader;
 

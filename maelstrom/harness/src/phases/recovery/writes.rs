@@ -12,9 +12,9 @@ use serde_json::Value as Json;
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
 use super::wait::{Dispatch, RequestResult, Stalled, SuccessTiming, Wait};
+use crate::check::evidence::RECOVERY_PERIOD;
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
-use crate::phases::heal::RECOVERY_PERIOD;
 use crate::workload::read_back::{DependentWrites, Query, Requests};
 use crate::workload::{Client, Step};
 
