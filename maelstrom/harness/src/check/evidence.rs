@@ -111,7 +111,7 @@ fn is_mostly_unanswered(counts: &Counts) -> bool {
 }
 
 /// Describes the requests with an unknown outcome, if they are more than half of all requests.
-fn find_unanswered_majority(history: &History) -> Option<String> {
+pub(crate) fn find_unanswered_majority(history: &History) -> Option<String> {
     let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
     let counts = count_outcomes(history, |invocation, _| expects_answer(invocation));
     if !is_mostly_unanswered(&counts) {

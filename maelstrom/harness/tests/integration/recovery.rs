@@ -616,6 +616,44 @@ fn cluster_that_refuses_most_requests_is_reported_as_stuck() {
     }
 }
 
+/// Generates IDs, but fails four of five requests with an unknown outcome until `healthy_at`.
+struct FlakyIds {
+    healthy_at: Instant,
+    count: Cell<u64>,
+}
+
+impl Node for FlakyIds {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, _: Value, cx: &Context) -> Result<Value> {
+        let count = self.count.replace(self.count.get() + 1);
+        if Instant::now() < self.healthy_at && !count.is_multiple_of(5) {
+            return Err(Error::crash("unavailable"));
+        }
+        Ok(json!({ "type": "generate_ok", "id": format!("{}-{count}", cx.id()) }))
+    }
+}
+
+#[test]
+fn requests_without_an_outcome_are_excused_only_while_a_fault_lasts() {
+    let run = |flaky_for| {
+        let cluster = Simulation::new(1).nodes(3, move |_: &Context| FlakyIds {
+            healthy_at: Instant::now() + flaky_for,
+            count: Cell::new(0),
+        });
+        let load = Load::of(workload::UniqueIds).rate(30.0).time_limit(secs(3));
+        let run = with_partition(cluster.check_convergence()).run(load);
+        assert!(run.ok_fraction() < 0.3);
+        run.assert_valid();
+        run
+    };
+    assert_eq!(run(secs(3)).ending(), Ending::Worked);
+    let broken_run = run(secs(1000));
+    assert_eq!(broken_run.ending(), Ending::Stuck);
+    assert_evidence(&broken_run, "one at a time");
+}
+
 #[test]
 fn cluster_with_timeout_below_latency_is_reported_as_slow() {
     let cluster =

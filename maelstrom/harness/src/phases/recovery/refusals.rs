@@ -27,7 +27,7 @@ use anyhow::Result;
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
 use super::wait::Dispatch;
-use crate::check::evidence::RECOVERY_PERIOD;
+use crate::check::evidence::{RECOVERY_PERIOD, find_unanswered_majority};
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;
@@ -257,14 +257,12 @@ impl<'h> RecoveryCheck<'h, '_> {
         Some(refusals)
     }
 
-    /// If most requests failed after the run's last fault, tests whether requests also fail on an idle cluster with low
-    /// latency. Returns the refusals if they do.
+    /// If most requests failed after the run's last fault, or most of the whole run have no outcome, tests whether
+    /// requests also fail on an idle cluster with low latency. Returns the refusals if they do.
     pub(super) async fn find_refusals_when_idle(&mut self) -> Result<Option<Refusals>> {
         let recent_tally = self.tally_since(self.last_fault_end.unwrap_or_default(), |_| true);
-        if recent_tally
-            .excess_failures(self.model, self.node_names())
-            .is_none()
-        {
+        let recent_refusals = recent_tally.excess_failures(self.model, self.node_names());
+        if recent_refusals.is_none() && find_unanswered_majority(self.history).is_none() {
             return Ok(None);
         }
         self.lower_latency();
