@@ -20,7 +20,7 @@ use crate::lesson_steps::{Command, is_selected};
 use crate::{lesson_exercises, lesson_rules};
 
 /// The distance between two first seeds. No command runs more seeds, so no two starts share a run.
-const SEED_SPACING: u64 = 100;
+pub const SEED_SPACING: u64 = 100;
 
 /// A statement that a command has a certain outcome on a certain program.
 pub struct Claim {
@@ -59,8 +59,7 @@ impl Claim {
             self.check_report(&report, seeds)
                 .map_err(|problem| format!("`{line}` {problem}"))
         };
-        let check_whole =
-            || check_with(matches!(seeds, Seeds::From(_)).then(|| seed_count(&self.command)));
+        let check_whole = || check_with(matches!(seeds, Seeds::From(_)).then(|| seed_count(line)));
         // One run that fails decides the whole test. But the quoted logs are those of the whole command.
         if self.outcome.is_failure() && seeds != Seeds::AsWritten {
             check_with(Some(1)).or_else(|_| check_whole())

@@ -13,14 +13,11 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::compile::eddy;
-use crate::lesson_claims::{Claim, Seeds, all_claims, assert_all_hold};
+use crate::lesson_claims::{Claim, SEED_SPACING, Seeds, all_claims, assert_all_hold};
 use crate::lesson_steps::{Command, Step, all_pages, files_in, page_name};
-use crate::suites::{MAELSTROM_WORKLOADS, runs_on_maelstrom, suites};
+use crate::suites::{MAELSTROM_WORKLOADS, Suite, runs_on_maelstrom, suites};
 
 const NEEDS_EDDY: &str = ", needs Eddy";
-
-/// A program with which Eddy shows how it would run a test, at almost no cost.
-const EXITS_AT_ONCE: &str = "/usr/bin/true";
 
 /// The steps after the first that fix no failure of a test, with what they do instead.
 const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
@@ -227,20 +224,36 @@ pub fn assess(program: &Path, line: &str) -> Value {
 /// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.
 pub fn can_simulate() -> bool {
     let line = "eddy test 1 --bin target/debug/my-node --seeds 1";
-    assess(Path::new(EXITS_AT_ONCE), line)["bench"] == "simulated"
+    assess(Path::new("/usr/bin/true"), line)["bench"] == "simulated"
 }
 
-/// Returns how many seeds a command runs.
-pub fn seed_count(command: &Command) -> u64 {
-    let mut from_option = command
-        .line
-        .split_whitespace()
-        .skip_while(|word| *word != "--seeds");
-    if let Some(count) = from_option.nth(1) {
-        return count.parse().unwrap();
+/// Returns how many seeds a command runs. Without `--seeds`, that depends on the test's size, as `maelstrom/docs/suites.md`
+/// says. For a group such as `3`, it is the count of the largest part.
+pub fn seed_count(line: &str) -> u64 {
+    if let Some(count) = number_after("--seeds", line) {
+        return count;
     }
-    let report = Report::of(&command.line, Path::new(EXITS_AT_ONCE), &command.files);
-    report.challenges()[0]["runs"].as_array().unwrap().len() as u64
+    let name = line.split_whitespace().nth(2).unwrap();
+    let is_named = |suite: &&Suite| {
+        let challenge = suite.challenge.as_deref().unwrap_or_default();
+        suite.name == name || challenge.starts_with(name)
+    };
+    let operation_count = |suite: &Suite| {
+        let options = format!("{line} {}", suite.options);
+        number_after("--rate", &options).unwrap() * number_after("--time-limit", &options).unwrap()
+    };
+    match suites().iter().filter(is_named).map(operation_count).max() {
+        Some(..=500) => 10,
+        Some(..=5000) => 3,
+        Some(_) => 2,
+        None => panic!("`{line}` names no suite"),
+    }
+}
+
+/// Returns the value of the first occurrence of `option`.
+fn number_after(option: &str, line: &str) -> Option<u64> {
+    let mut from_option = line.split_whitespace().skip_while(|word| *word != option);
+    from_option.nth(1).map(|value| value.parse().unwrap())
 }
 
 /// Returns a command's line with another number of seeds.
@@ -298,6 +311,15 @@ fn test_that_maelstrom_cannot_run_is_marked() {
                 && suite.is_none_or(|suite| runs_on_maelstrom(&suite.options));
             assert!(runs || is_marked(command), "{}: {line}", step.title);
         }
+    }
+}
+
+#[test]
+fn every_command_runs_fewer_seeds_than_lie_between_two_first_seeds() {
+    assert_eq!(seed_count("eddy test 3c"), 10);
+    assert_eq!(seed_count("eddy test 5b --time-limit 2"), 3);
+    for claim in all_claims() {
+        assert!(seed_count(&claim.command.line) <= SEED_SPACING, "{claim}");
     }
 }
 
