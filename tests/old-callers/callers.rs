@@ -10,6 +10,7 @@ mod v0_1;
 mod v0_2;
 mod v0_2_1;
 mod v0_2_10;
+mod v0_2_11;
 mod v0_2_2;
 mod v0_2_3;
 mod v0_2_4;
