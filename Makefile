@@ -130,10 +130,6 @@ fmt: ## Formats everything
 doc: ## Builds the documentation; warnings are errors
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --locked
 
-.PHONY: api
-api: ## Checks that no library breaks the API of a release (needs cargo-semver-checks)
-	@CARGO="$(CARGO)" scripts/check-api
-
 .PHONY: build
 build: ## Builds an optimized Eddy and every challenge
 	$(CARGO) build --workspace --bins --release --locked

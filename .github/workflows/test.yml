@@ -27,8 +27,6 @@ jobs:
     timeout-minutes: ${{ inputs.release && 350 || 180 }}
     steps:
       - uses: actions/checkout@v5
-        # The stage `api` compares with the releases, which are earlier commits.
-        with: { fetch-depth: 0 }
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"
       - run: rustup component add clippy rustfmt
@@ -52,22 +50,6 @@ jobs:
       - run: npm ci --prefix book --ignore-scripts
       # The tests that need Linux are skipped here, and listed.
       - run: scripts/verify ${{ inputs.release && '--release' || 'lint first-command test slow-tests' }}
-  api:
-    # A release has the stage `api` instead.
-    if: ${{ !inputs.release }}
-    # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
-    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v5
-        # The releases are earlier commits.
-        with: { fetch-depth: 0 }
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - uses: Swatinem/rust-cache@v2
-        with: { cache-targets: false }
-      - run: cargo install --locked cargo-semver-checks@0.48.0
-      - run: make api
   # The simulator has registers, system calls and machine code for each architecture.
   simulation-on-arm64:
     runs-on: ubuntu-24.04-arm

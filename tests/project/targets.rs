@@ -240,7 +240,7 @@ fn calls_of_stage(stage: &str) -> String {
         printf '#!/bin/sh\necho "${0#*/bin/} $*" >>"$CALLS"\n' >mock
         chmod +x mock
         for script in "$0"/scripts/*; do ln -s ../mock "scripts/${script##*/}"; done
-        for program in make cargo cargo-semver-checks; do ln -s ../mock "bin/$program"; done
+        for program in make cargo; do ln -s ../mock "bin/$program"; done
         rm scripts/verify
         CALLS=$PWD/calls CARGO=cargo PATH=$PWD/bin:$PATH bash -c "$(cat "$0/scripts/verify")" scripts/verify "$1" >&2
         cat calls"#;

@@ -70,9 +70,8 @@ fn workflows_pass_lints() {
 }
 
 /// These scripts are checked only for shellcheck's warnings and errors, not for its notes on style.
-const SCRIPTS_WITH_STYLE_NOTES: [&str; 6] = [
+const SCRIPTS_WITH_STYLE_NOTES: [&str; 5] = [
     "maelstrom/install-upstream",
-    "scripts/check-api",
     "scripts/install.sh",
     "scripts/mutate",
     "scripts/test-commands",
