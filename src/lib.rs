@@ -212,7 +212,6 @@
 //! [`show`]: Context::show
 //! [`fail`]: Context::fail
 
-mod compat;
 mod context;
 mod diagnostics;
 mod error;

@@ -30,14 +30,12 @@
 //! write themselves. `pictures/` generates the pictures and numbers in the lessons.
 
 pub mod catalog;
-mod compat;
 mod network;
 mod own;
 pub mod pictures;
 mod request;
 mod response;
 
-pub use compat::*;
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
 pub use request::RunRequest;
 pub use response::{AnomalyExplanation, Event, Metric, RunResponse, respond};

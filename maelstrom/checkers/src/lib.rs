@@ -5,7 +5,6 @@
 
 pub mod chart;
 pub mod check;
-mod compat;
 pub mod edn;
 pub mod history;
 pub mod notation;

@@ -6,7 +6,6 @@ use crate::edn::Value;
 use crate::history::History;
 
 pub use super::references::cite_without_process;
-pub use crate::compat::references::*;
 
 /// The maximum number of examples in the text of a finding.
 const EXAMPLES_MAX: usize = 4;

@@ -9,8 +9,6 @@
 
 use crate::history::Operation;
 
-pub use crate::compat::references::*;
-
 /// Formats a reference to an operation and its process, such as
 /// `process 3 at 1.667 s (operation 199)`.
 pub fn cite(operation: &Operation) -> String {

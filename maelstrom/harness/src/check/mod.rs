@@ -2,7 +2,6 @@
 //! run's workload and settings.
 
 mod breach;
-mod compat;
 pub mod evidence;
 pub(crate) mod exchange;
 pub(crate) mod explanation;
@@ -13,6 +12,7 @@ pub mod set_full;
 pub(crate) mod silence;
 #[doc(hidden)]
 pub mod staleness;
+mod stored_timeouts;
 mod timeouts;
 
 #[cfg(test)]

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use super::compat::is_untyped_timeout;
 use super::stats::NEVER_OK;
+use super::stored_timeouts::is_untyped_timeout;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::text::counted;

@@ -15,7 +15,6 @@
 //!
 //! In this module, a *server* is a node or a built-in service such as `lin-kv`.
 
-mod compat;
 mod schedule;
 mod source;
 mod syntax;
@@ -28,8 +27,6 @@ use crate::service;
 
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{InteractiveSteering, IssuedCommand, Response, Steering};
-
-pub use compat::*;
 
 /// A command that acts on a running cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -13,7 +13,7 @@ const LAYERS: [&str; 9] = [
     "phases",
     "breach ending evaluation explanation inquiry maelstrom_run values",
     "simulation",
-    "compat lib",
+    "lib",
 ];
 
 fn layer_of(module: &str) -> Option<usize> {

@@ -1,4 +1,4 @@
-//! Reads the histories that earlier releases stored.
+//! Recognizes timeouts in the histories that releases up to 0.2.0 stored.
 
 use crate::edn::Value;
 use crate::history::Operation;
