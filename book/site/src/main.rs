@@ -4,10 +4,10 @@
 //! repository, that file becomes a page too, so all links work offline. A lesson includes example runs, called
 //! *scenarios*. Readers run the scenarios in the *simulator*, a WebAssembly module.
 //!
-//! - `site.rs` follows links and generates a page for each linked file;
-//! - `lesson.rs` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
+//! - `site/` follows links and generates a page for each linked file;
+//! - `lesson/` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
 //! - `claims.rs` verifies that the nodes named in a lesson exist, and that each scenario gets its stated verdict;
-//! - `own.rs` builds the pages on which readers write their own node;
+//! - `own/` builds the pages on which readers write their own node;
 //! - `page.rs` has the shared page layout;
 //! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;
 //! - `serve.rs` serves the site.

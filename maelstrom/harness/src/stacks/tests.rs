@@ -1,4 +1,4 @@
-//! Tests the summary on written dumps. `tests/workbench/stacks.rs` of the crate `eddy` has the real runtimes.
+//! Tests the summary on written dumps. `tests/workbench/stacks/` of the crate `eddy` has the real runtimes.
 
 use std::fs::{self, File};
 use std::time::SystemTime;

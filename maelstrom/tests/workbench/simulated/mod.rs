@@ -43,7 +43,7 @@ pub(crate) fn python_fixture() -> Option<Eddy> {
         }
     };
     let eddy = Eddy::new();
-    let node = include_str!("simulated/node.py");
+    let node = include_str!("node.py");
     write_executable(&eddy.path("node"), format!("#!{python} -S\n{node}"));
     Some(eddy)
 }

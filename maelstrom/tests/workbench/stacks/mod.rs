@@ -13,10 +13,10 @@ use test_support::markdown::code_blocks;
 
 use crate::executable::{isolated_eddy, write_executable};
 
-const GO: (&str, &str) = ("main.go", include_str!("stacks/main.go"));
-const PYTHON: (&str, &str) = ("node.py", include_str!("stacks/node.py"));
-const JAVA: (&str, &str) = ("Node.java", include_str!("stacks/Node.java"));
-const RUST: (&str, &str) = ("threads.rs", include_str!("stacks/threads.rs"));
+const GO: (&str, &str) = ("main.go", include_str!("main.go"));
+const PYTHON: (&str, &str) = ("node.py", include_str!("node.py"));
+const JAVA: (&str, &str) = ("Node.java", include_str!("Node.java"));
+const RUST: (&str, &str) = ("threads.rs", include_str!("threads.rs"));
 
 /// With `--preempt`, Eddy does not check the failure again in real time.
 const SIMULATED: &str = "--simulate --preempt";
@@ -238,7 +238,7 @@ async def handle(src, request):
     async with lock:  # waits
         await asyncio.Future()  # holds
 asyncio.run(";
-    let source = include_str!("../../starters/python/node.py").replace("asyncio.run(", handlers);
+    let source = include_str!("../../../starters/python/node.py").replace("asyncio.run(", handlers);
     let Some(project) = Project::build("python3", ("node.py", &source), "true", "python3 node.py")
     else {
         return;
@@ -258,7 +258,7 @@ fn javascript_starter_shows_its_pending_handlers() {
   if (globalThis.first) await globalThis.first; // follower
   await (globalThis.first = cx.sleep(1e9)); // leader
   switch (";
-    let source = include_str!("../../starters/javascript/node.js").replace("switch (", handler);
+    let source = include_str!("../../../starters/javascript/node.js").replace("switch (", handler);
     let Some(project) = Project::build("node", ("node.js", &source), "true", "node node.js") else {
         return;
     };
@@ -367,7 +367,7 @@ for line in sys.stdin:
 #[test]
 #[ignore = "needs Go"]
 fn deadlock_in_the_broadcast_lesson_fails_as_quoted() {
-    let lesson = include_str!("../../../challenges/broadcast/README.md");
+    let lesson = include_str!("../../../../challenges/broadcast/README.md");
     let (_, section) = lesson.split_once("### Waiting inside a lock").unwrap();
     let block = |language: &str| {
         code_blocks(section)
@@ -375,7 +375,7 @@ fn deadlock_in_the_broadcast_lesson_fails_as_quoted() {
             .unwrap()
             .content
     };
-    let starter = include_str!("../../starters/go/node.go");
+    let starter = include_str!("../../../starters/go/node.go");
     let (head, _) = starter.split_once("func handle(").unwrap();
     let tail = &starter[starter.find("// background runs").unwrap()..];
     let source = format!("{head}{}\n{tail}", block("go"));

@@ -108,7 +108,7 @@ pub(super) fn render_page(
         (render_plots(inputs, standard_plots, results))
         pre #tip hidden {}
         @if story.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
-        script { (PreEscaped(include_str!("assets/plots.js"))) }
+        script { (PreEscaped(include_str!("../assets/plots.js"))) }
     };
     let subject = answer.title().unwrap_or(summary.workload.name().to_owned());
     let title = format!("{subject} · {verdict_label} · {}", summary.description);

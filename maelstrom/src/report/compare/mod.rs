@@ -293,7 +293,7 @@ impl Comparison {
     }
 }
 
-const STYLE: &str = include_str!("assets/compare.css");
+const STYLE: &str = include_str!("../assets/compare.css");
 
 impl Section {
     /// Returns whether the section is empty only because a run lacks the data.

@@ -70,18 +70,18 @@ impl Language {
                 let source = Source::find(options.glomers.as_deref())?;
                 return Ok(rust::starter(&options.directory, &source));
             }
-            Language::Python => (&files! { "../../starters/python": "node.py"; }, None),
-            Language::Javascript => (&files! { "../../starters/javascript": "node.js"; }, None),
+            Language::Python => (&files! { "../../../starters/python": "node.py"; }, None),
+            Language::Javascript => (&files! { "../../../starters/javascript": "node.js"; }, None),
             Language::Go => (
-                &files! { "../../starters/go": "node.go" "go.mod"; },
+                &files! { "../../../starters/go": "node.go" "go.mod"; },
                 Some(GO_BUILD_COMMAND),
             ),
             Language::Java => (
-                &files! { "../../starters/java": "Node.java"; },
+                &files! { "../../../starters/java": "Node.java"; },
                 Some(JAVA_BUILD_COMMAND),
             ),
             Language::Cpp => (
-                &files! { "../../starters/cpp": "node.cpp"; },
+                &files! { "../../../starters/cpp": "node.cpp"; },
                 Some(CPP_BUILD_COMMAND),
             ),
         };

@@ -14,7 +14,7 @@ pub(super) use scale::Scale;
 use eddy_harness::svg::{Svg, px};
 
 /// The style sheet for plots, whether they are standalone files or embedded in a page.
-const STYLE: &str = include_str!("assets/plot.css");
+const STYLE: &str = include_str!("../assets/plot.css");
 
 const WIDTH: f64 = 1000.0;
 const HEIGHT: f64 = 440.0;

@@ -136,7 +136,7 @@ fn each_mistake_in_a_log_is_found_and_a_correct_log_survives() {
         return;
     }
     let dir = create_test_directory();
-    write_python_program(&dir, "node", include_str!("crashes/store.py"));
+    write_python_program(&dir, "node", include_str!("store.py"));
     let search = "test lin-kv --bin node --crashes 1 --node-count 1";
     for mistake in ["cas", "early-reply", "torn", "compaction", "recovery"] {
         let output = run_eddy(&dir, &format!("{search} --seeds 60 -- {mistake}"), 1);
@@ -161,7 +161,7 @@ fn node_with_a_goroutine_per_line_survives_restarts_whatever_its_init_waits_for(
     let dir = create_test_directory();
     fs::write(
         dir.path().join("counter.go"),
-        include_str!("crashes/counter.go"),
+        include_str!("counter.go"),
     )
     .unwrap();
     let build = Command::new("go")
