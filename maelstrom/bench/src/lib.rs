@@ -62,7 +62,7 @@
 //! The `eddy` crate adds a command-line interface and HTML reports. It also re-exports this crate's modules under the
 //! same names. To test a node, you need only this crate.
 //!
-//! This crate combines two crates: `eddy-harness`, and `eddy-models` as [`check::models`]. A test that does not use
+//! This crate combines two crates: `eddy-harness`, and [`check::models`] of `eddy-judge`. A test that does not use
 //! those models compiles less code if it depends on `eddy-harness`, whose modules have the same names.
 
 pub use eddy_harness::*;
@@ -71,5 +71,5 @@ pub use eddy_harness::*;
 pub mod check {
     pub use eddy_harness::check::*;
     #[doc(inline)]
-    pub use eddy_models as models;
+    pub use eddy_judge::check::models;
 }

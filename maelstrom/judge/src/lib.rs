@@ -46,18 +46,11 @@
 //!
 //! The values in a history use the types in module [`edn`]. EDN is the data format of Maelstrom's files.
 //!
-//! This crate combines two crates: `eddy-checkers`, and `eddy-models` as [`check::models`].
+//! This crate contains [`check::models`], and re-exports the rest from `eddy-checkers`.
+
+pub mod check;
 
 #[doc(hidden)]
 pub use eddy_checkers::notation;
 #[doc(inline)]
 pub use eddy_checkers::{chart, edn, history};
-
-/// The checkers, which turn a finished history into a verdict.
-///
-/// Each checker is a function from a [`History`](history::History) to its own type of [`Analysis`](check::Analysis).
-pub mod check {
-    pub use eddy_checkers::check::*;
-    #[doc(inline)]
-    pub use eddy_models as models;
-}

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use clap::builder::ValueParser;
 use clap::{Args, ValueEnum};
 use eddy_checkers::history::{Dialect, Order, Transcript};
-use eddy_models::{CasReturns, Keys, Options};
+use eddy_judge::check::models::{CasReturns, Keys, Options};
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = FORMAT_HEADING)]

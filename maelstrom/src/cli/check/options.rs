@@ -7,7 +7,7 @@ use clap::Args;
 use eddy_checkers::check::txn;
 use eddy_checkers::edn::{self, Value};
 use eddy_harness::names::{nearest, similar};
-use eddy_models::{self as models, MODELS, NamedModel, Options};
+use eddy_judge::check::models::{self, MODELS, NamedModel, Options};
 
 use super::format::{FORMAT_HEADING, FormatOptions};
 use crate::spec::values;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use eddy_checkers::check::Verdict;
 use eddy_harness::text::counted;
-use eddy_models::NamedModel;
+use eddy_judge::check::models::NamedModel;
 use serde_json::{Value as Json, json};
 
 use super::worker::FileOutcome;

@@ -16,7 +16,7 @@ use eddy_checkers::check::{Finding, Verdict, findings};
 use eddy_checkers::edn::Value;
 use eddy_checkers::history::Transcript;
 use eddy_harness::text::list;
-use eddy_models as models;
+use eddy_judge::check::models;
 use serde_json::{Value as Json, json};
 
 use super::CheckOptions;

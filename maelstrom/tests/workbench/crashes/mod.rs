@@ -159,11 +159,7 @@ fn node_with_a_goroutine_per_line_survives_restarts_whatever_its_init_waits_for(
         return;
     }
     let dir = create_test_directory();
-    fs::write(
-        dir.path().join("counter.go"),
-        include_str!("counter.go"),
-    )
-    .unwrap();
+    fs::write(dir.path().join("counter.go"), include_str!("counter.go")).unwrap();
     let build = Command::new("go")
         .args(["build", "counter.go"])
         .current_dir(&dir)

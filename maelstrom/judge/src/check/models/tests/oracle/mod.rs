@@ -19,8 +19,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use test_support::seeds::{has_default_seeds, seeds};
 
-use crate::tests::case_count_from_env;
-use crate::{Checker, Keys, MODELS, NamedModel, Options};
+use crate::check::models::tests::case_count_from_env;
+use crate::check::models::{Checker, Keys, MODELS, NamedModel, Options};
 use eddy_checkers::check::Verdict;
 use eddy_checkers::history::{Kind, Transcript};
 

@@ -9,7 +9,7 @@
 
 use super::Options;
 use super::check_result::{CheckResult, WithRemarks};
-use crate::exact::{Decision, Level, Search};
+use super::exact::{Decision, Level, Search};
 use eddy_checkers::check::txn::{self, DataType, TxnAnalysis};
 use eddy_checkers::check::{Analysis, Verdict};
 use eddy_checkers::edn::Value;

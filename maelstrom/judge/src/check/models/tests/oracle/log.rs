@@ -5,7 +5,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Case, Span, exists_execution, random_spans, to_edn};
-use crate::Options;
+use crate::check::models::Options;
 use eddy_checkers::check::Verdict;
 use eddy_checkers::history::Kind;
 

@@ -9,8 +9,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use crate::consistency::unsupported_option_error;
-use crate::{CasReturns, Checker, Keys, NamedModel, Options, consistency_names};
+use crate::check::models::consistency::unsupported_option_error;
+use crate::check::models::{CasReturns, Checker, Keys, NamedModel, Options, consistency_names};
 use eddy_checkers::edn::Value;
 
 /// The value that these tests pass to `--initial`. No client writes this value.

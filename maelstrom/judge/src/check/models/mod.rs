@@ -6,10 +6,6 @@
 //! [`NamedModel::check`] checks a history.
 //!
 //! ```
-//! # mod eddy_judge {
-//! #     pub use eddy_checkers::history;
-//! #     pub mod check { pub use {eddy_checkers::check::*, eddy_models as models}; }
-//! # }
 //! use eddy_judge::check::{Analysis, Verdict, models};
 //! use eddy_judge::history::read_bytes;
 //!

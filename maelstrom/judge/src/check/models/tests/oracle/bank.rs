@@ -6,7 +6,7 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Case, format_keyed_fields, random_spans, to_edn};
-use crate::Options;
+use crate::check::models::Options;
 use eddy_checkers::check::Verdict;
 use eddy_checkers::history::Kind;
 

@@ -4,8 +4,8 @@
 //! A *data model*, such as `register` or `queue`, supports only some of the options. If an
 //! unsupported option is given, the verdict is unknown.
 
+use super::exact::Level;
 use super::{Checker, NamedModel, Options};
-use crate::exact::Level;
 use eddy_checkers::check::txn::model_names;
 
 /// Returns every name that [`Options::consistency`] accepts.

@@ -14,7 +14,7 @@ use rand_chacha::ChaCha8Rng;
 use super::settings::INITIAL_VALUE;
 use super::transactions::{self, TxnHistory, canonical_name};
 use super::{Case, Span, eventual, exists_execution, format_keyed_fields, random_spans, to_edn};
-use crate::{CasReturns, Keys, Options};
+use crate::check::models::{CasReturns, Keys, Options};
 use eddy_checkers::check::Verdict;
 use eddy_checkers::history::Kind;
 

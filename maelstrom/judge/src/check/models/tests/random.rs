@@ -11,7 +11,7 @@ use super::super::collection::Collection;
 use super::super::operations::Attempt;
 use super::super::set;
 use super::*;
-use crate::tests::case_count_from_env;
+use crate::check::models::tests::case_count_from_env;
 use eddy_checkers::check::Verdict;
 use eddy_checkers::check::object::{Answer, Call, Model, judge as search};
 use eddy_checkers::edn::Value;

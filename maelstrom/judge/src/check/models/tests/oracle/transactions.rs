@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::settings::INITIAL_VALUE;
 use super::{Case, Span, exists_execution, random_spans, respects, to_edn};
-use crate::Options;
+use crate::check::models::Options;
 use eddy_checkers::check::Verdict;
 use eddy_checkers::check::txn::model_names;
 use eddy_checkers::edn::Value;
