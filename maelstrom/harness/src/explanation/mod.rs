@@ -21,7 +21,7 @@
 //! - It states a cause alone only if that cause accounts for the whole anomaly
 //!   (module `attribution`).
 //!
-//! `tests/audit/` checks the counts, the links and that rule against stored runs, with code of its own.
+//! `maelstrom/audit/` checks the counts, the links and that rule against stored runs, with code of its own.
 //!
 //! An [`Explanation`] appears in the HTML pages, in `results.json` and in the report of a shrunk (minimized) run. Its
 //! [`Picture`] describes how to draw it. Module `exchange` quotes the messages behind its events, with the others that
