@@ -4,13 +4,13 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::check::set_full::SetAnalysis;
-use eddy_harness::explanation::Explanation;
+use eddy_harness::cluster::trace::MessageTable;
 use eddy_harness::nemesis::Faults;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::steering::Steering;
-use eddy_harness::trace::MessageTable;
 use eddy_inspect::drawing;
 use eddy_inspect::recording::Recording;
 use glomers::Context;

@@ -4,8 +4,8 @@
 
 use std::ops::Range;
 
-pub use eddy_harness::screen::{LINE_WIDTH, line_width};
-use eddy_harness::screen::{Stream, wrap};
+pub use eddy_harness::tools::screen::{LINE_WIDTH, line_width};
+use eddy_harness::tools::screen::{Stream, wrap};
 use maud::{Markup, Render, html};
 
 const NOTE_INDENT: &str = "    ";

@@ -1,7 +1,7 @@
 //! Parses TOML that a user wrote, and words its errors without the names of Rust types.
 
 use anyhow::{Result, anyhow};
-use eddy_harness::text::shortened;
+use eddy_harness::tools::text::shortened;
 use serde::de::DeserializeOwned;
 
 /// An error quotes at most this much of the input, so that the rest of the message stays in view.

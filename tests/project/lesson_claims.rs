@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::{env, fmt, thread};
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 
 use crate::compile::compile_in_starter;
 use crate::lesson_commands::{self, Outcome, Report, can_simulate, seed_count, with_seeds};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use test_support::markdown::code_blocks;
 
 use crate::compile::Runtime;

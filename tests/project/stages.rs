@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 
 fn verify(cargo: &str, stages: &[&str]) -> Output {
     Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/verify"))

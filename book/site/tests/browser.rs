@@ -8,7 +8,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use test_support::book_module;
 
 /// The names under which Chromium may be installed.

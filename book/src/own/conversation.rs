@@ -5,9 +5,9 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use eddy_harness::run::warning::Weight;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::Run;
-use eddy_harness::warning::Weight;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};

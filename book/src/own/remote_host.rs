@@ -10,7 +10,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_harness::host::{Event, Host, StderrLine};
+use eddy_harness::cluster::host::{Event, Host, StderrLine};
 use eddy_harness::seed::Seed;
 use serde::{Deserialize, Serialize};
 

@@ -10,8 +10,8 @@
 //! attack does not need.
 
 use anyhow::{Error, ensure};
+use eddy_harness::cluster::trace::adversary_moves;
 use eddy_harness::simulation::{Reduction, Run, shrink_replays};
-use eddy_harness::trace::adversary_moves;
 
 use super::overwrite::Overwrite;
 use super::spec::LessonRun;

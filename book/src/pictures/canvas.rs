@@ -3,7 +3,7 @@
 
 use std::ops::RangeInclusive;
 
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 use eddy_inspect::drawing::space_time::{self, Lanes, OnLane, TimeAxis};
 
 const STYLE: &str = include_str!("picture.css");

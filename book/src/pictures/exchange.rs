@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, fault_intervals, role};
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, fault_intervals, role};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::fault_intervals;
 
 use super::canvas::{Canvas, LANES, LEFT, RIGHT};
 

@@ -3,9 +3,9 @@
 
 use std::ops::Range;
 
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_harness::simulation::Run;
-use eddy_harness::svg::{Svg, px};
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::tools::svg::{Svg, px};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

@@ -4,9 +4,9 @@
 //! Some node implementations have no log, and report their stored values instead. Those values are drawn like committed
 //! entries.
 
+use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::simulation::Run;
-use eddy_harness::svg::{Svg, px};
-use eddy_harness::trace::fault_intervals;
+use eddy_harness::tools::svg::{Svg, px};
 use serde::Deserialize;
 
 use super::fault::Fault;

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use eddy_harness::metrics::Metrics;
+use eddy_harness::run::metrics::Metrics;
 use eddy_harness::simulation::Run;
 
 /// Metrics as `(name, value)` pairs, in the order in which the test harness prints them. An example name is `msgs/op`.

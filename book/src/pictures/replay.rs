@@ -7,9 +7,9 @@
 use std::fmt;
 use std::path::Path;
 
-use eddy_harness::explanation::Explanation;
+use eddy_harness::analysis::explanation::Explanation;
+use eddy_harness::cluster::trace::{MessageTable, adversary_moves};
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::{MessageTable, adversary_moves};
 use serde_json::{Map, Value as Json};
 
 use super::metrics;

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use eddy_harness::analysis::explanation::{Spread, ValueFields, ValueKind, element, entry};
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_harness::edn::Value;
-use eddy_harness::explanation::{Spread, ValueFields, ValueKind, element, entry};
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 
 use super::fault::Fault;

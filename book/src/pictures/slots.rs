@@ -2,7 +2,7 @@
 //! slot is drawn as a row, a running job as a bar, and a waiting job as a line below the slots.
 
 use eddy_harness::simulation::Run;
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 use serde::Deserialize;
 
 use super::canvas::{Canvas, LANES, LEFT, RIGHT};

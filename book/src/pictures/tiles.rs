@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 
 const STYLE: &str = concat!(
     include_str!("picture.css"),

@@ -1,8 +1,8 @@
 //! Parses the messages of a run, for pictures of state that no node reports. The one-file solutions have no code for
 //! pictures, but their messages show what they and the key-value services hold.
 
+use eddy_harness::cluster::trace::{EndpointRole, role};
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::{EndpointRole, role};
 use serde_json::Value as Json;
 
 /// All messages of a run, in the order in which they were sent.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use eddy_harness::simulation::Run;
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 use serde::Deserialize;
 use serde_json::Value as Json;
 

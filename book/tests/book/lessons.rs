@@ -103,7 +103,9 @@ fn downloaded_programs_pass_when_run_outside_the_simulator() {
             .join("node_modules")
             .is_dir()
     {
-        eddy_harness::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
+        eddy_harness::tools::skip::skipped(
+            "nodes in JavaScript need Node.js and `npm ci --prefix book`",
+        );
         return;
     }
     let run = assert_downloaded_program_passes;

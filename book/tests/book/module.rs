@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use book::Conversation;
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use serde_json::Value as Json;
 use test_support::book_module;
 

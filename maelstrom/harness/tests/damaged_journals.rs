@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use eddy_harness::maelstrom_run::MaelstromRun;
-use eddy_harness::store::{NET_JOURNAL, RunDirectory};
+use eddy_harness::analysis::maelstrom_run::MaelstromRun;
+use eddy_harness::run::store::{NET_JOURNAL, RunDirectory};
 use eddy_harness::workload::Workloads;
 use proptest::prelude::*;
 use proptest::sample::Index;

@@ -12,9 +12,9 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::RunDirectory;
-use eddy_harness::terminal::print_lines;
+use eddy_harness::run::store::RunDirectory;
+use eddy_harness::tools::stderr::eprint_line;
+use eddy_harness::tools::terminal::print_lines;
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};

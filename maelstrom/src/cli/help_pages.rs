@@ -12,7 +12,7 @@ use crate::service;
 use crate::spec::own_program_name;
 use crate::views::markdown::to_text;
 use crate::workload::Workloads;
-use eddy_harness::names::unknown as unknown_name_message;
+use eddy_harness::tools::names::unknown as unknown_name_message;
 
 /// The documentation page for the built-in services.
 const SERVICES_PAGE: &str = include_str!("../../docs/services.md");

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::run::store::RunDirectory;
 
 use super::console::{missing_store_message, print};
 use super::usage_error;

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{MESSAGES_FILE, RunDirectory};
-use eddy_harness::terminal::print_lines;
-use eddy_harness::text::shortened;
-use eddy_harness::trace::{LogLine, MessageRow, MessageTable, RecoveryRecord, StateLog};
+use eddy_harness::cluster::trace::{LogLine, MessageRow, MessageTable, RecoveryRecord, StateLog};
+use eddy_harness::run::store::{MESSAGES_FILE, RunDirectory};
+use eddy_harness::tools::stderr::eprint_line;
+use eddy_harness::tools::terminal::print_lines;
+use eddy_harness::tools::text::shortened;
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};

@@ -33,8 +33,8 @@ use crate::run::{as_maelstrom, console, housekeeping};
 use crate::session::Session;
 use crate::spec::args::{with_workload_options, workload_option_values};
 use crate::table::align_columns;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::terminal;
+use eddy_harness::tools::stderr::eprint_line;
+use eddy_harness::tools::terminal;
 
 /// The headings of `eddy --help`, each with its commands. Beginners need only the first group.
 const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
@@ -140,7 +140,7 @@ impl Workbench {
     /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
     pub fn main(self) -> ExitCode {
         let arguments: Vec<OsString> = std::env::args_os().collect();
-        eddy_harness::screen::follow_terminal(crate::spec::own_program_name());
+        eddy_harness::tools::screen::follow_terminal(crate::spec::own_program_name());
         // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
         let is_named_maelstrom = arguments
             .first()

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use eddy_harness::host::Command;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::cluster::host::Command;
+use eddy_harness::tools::stderr::eprint_line;
 use eddy_supervised_host::SupervisedHost;
 
 use super::console::print;

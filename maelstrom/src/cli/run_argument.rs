@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::host::is_executable;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{INTERRUPTED_REASON, RunDirectory, RunState};
+use eddy_harness::cluster::host::is_executable;
+use eddy_harness::run::store::{INTERRUPTED_REASON, RunDirectory, RunState};
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::usage_error;
 use crate::run::detail_lines;

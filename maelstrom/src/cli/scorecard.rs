@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;

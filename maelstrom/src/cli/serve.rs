@@ -9,7 +9,7 @@ use super::console::{missing_store_message, print};
 use super::usage_error;
 use crate::http::{Hosts, Server};
 use crate::report::StoreBrowser;
-use eddy_harness::host::Interrupts;
+use eddy_harness::cluster::host::Interrupts;
 
 #[derive(Args)]
 pub(super) struct ServeOptions {

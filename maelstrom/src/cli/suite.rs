@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
-use eddy_harness::host::Command;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::cluster::host::Command;
+use eddy_harness::tools::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
 use super::console::print;

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use eddy_harness::check::set_full::connectivity_of;
-use eddy_harness::store::{INTERRUPTED_REASON, MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunState};
-use eddy_harness::warning::WarningKind;
+use eddy_harness::run::store::{
+    INTERRUPTED_REASON, MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunState,
+};
+use eddy_harness::run::warning::WarningKind;
 use eddy_inspect::traffic::{PathHints, Traffic};
 
 use super::console::print;

@@ -6,8 +6,8 @@ use std::slice;
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use eddy_harness::host::Command;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::cluster::host::Command;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;

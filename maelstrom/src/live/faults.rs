@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use eddy_harness::trace::Faults;
+use eddy_harness::cluster::trace::Faults;
 use serde_json::{Value as Json, json};
 
 /// The maximum number of faults that are shown. Older faults are omitted.

@@ -29,7 +29,7 @@ use super::updates::now;
 use crate::http::{Method, Request, Response, Site};
 use crate::report::percent_decode;
 use crate::steering::{self, Command, IssuedCommand};
-use eddy_harness::host::file_names;
+use eddy_harness::cluster::host::file_names;
 
 /// The number of bytes to show from the end of a node's log.
 const LOG_TAIL_BYTES: u64 = 64 * 1024;

@@ -9,8 +9,8 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 
 use anyhow::{Context as _, Result};
-use eddy_harness::explanation::Explanation;
-use eddy_harness::host::Interrupts;
+use eddy_harness::analysis::explanation::Explanation;
+use eddy_harness::cluster::host::Interrupts;
 use eddy_harness::simulation::{Run, secs};
 use eddy_harness::steering::Schedule;
 use eddy_inspect::recording::Recording;
@@ -25,7 +25,7 @@ use crate::http::{Request, Response, Server, Site};
 use crate::report::modules::{Module, render_json_data};
 use crate::report::render_player_page;
 use crate::workload::{AnyWorkload, RequestSpec, Settings};
-use eddy_harness::terminal::print;
+use eddy_harness::tools::terminal::print;
 
 const MODULES: [Module; 2] = files! { "assets": "simulated.js" "ask.js"; };
 

@@ -15,9 +15,9 @@ use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::tracker::Tracker;
 use crate::workload::{AnyWorkload, Decoder, Settings};
-use eddy_harness::explanation::value_in_words;
-use eddy_harness::text::shortened;
-use eddy_harness::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
+use eddy_harness::analysis::explanation::value_in_words;
+use eddy_harness::cluster::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
+use eddy_harness::tools::text::shortened;
 
 /// The maximum number of notes (warnings and progress messages) that are kept.
 const MAX_NOTES: usize = 50;

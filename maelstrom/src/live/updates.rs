@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use crate::history::Operation;
 use crate::steering::ScheduledCommand;
-use eddy_harness::observer::{Event, Observer};
-use eddy_harness::trace::NodeState;
+use eddy_harness::cluster::trace::NodeState;
+use eddy_harness::run::observer::{Event, Observer};
 
 /// The minimum interval between flushes of the message log to its file.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);

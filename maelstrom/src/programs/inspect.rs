@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 
-use eddy_harness::host::is_executable;
+use eddy_harness::cluster::host::is_executable;
 use memchr::memmem;
 
 use super::names::{Confidence, ProgramName};

@@ -11,7 +11,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::terminal::escaped;
+use eddy_harness::tools::terminal::escaped;
 
 use super::inspect::Kind;
 use super::search::Candidate;

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::{Command, on_path};
-use eddy_harness::names::unknown;
+use eddy_harness::cluster::host::{Command, on_path};
+use eddy_harness::tools::names::unknown;
 
 use super::Program;
 use crate::history::read_text;

@@ -41,7 +41,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::Command;
+use eddy_harness::cluster::host::Command;
 
 use crate::suite::Suite;
 use inspect::Kind;

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_harness::host::{scratch_directory, spawn};
+use eddy_harness::cluster::host::{scratch_directory, spawn};
 use eddy_harness::seed::{ChaCha8Rng, Seed};
 use eddy_harness::service::{self, Service, ServiceOptions};
 use rustix::process::{Pid, Signal, kill_process_group};

@@ -6,7 +6,7 @@
 
 use std::sync::LazyLock;
 
-use eddy_harness::names::similar;
+use eddy_harness::tools::names::similar;
 use eddy_harness::workload::ANOMALY_REFERENCE;
 use maud::html;
 

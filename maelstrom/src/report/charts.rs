@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use eddy_harness::trace::FaultInterval;
+use eddy_harness::cluster::trace::FaultInterval;
 
 use super::distribution;
 use super::plot::{COLORS, Plot, Scale, Series, draw_x_ticks, fault_color, new_canvas};
 use crate::chart::{self, Chart, Span};
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 
 // The layout of a span chart, in pixels: the edges of the plot area, and the height of one row.
 const LEFT: f64 = 92.0;

@@ -102,7 +102,7 @@ fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_harness::trace::{fault_intervals, latencies};
+    use eddy_harness::cluster::trace::{fault_intervals, latencies};
 
     use crate::chart::Chart;
     use eddy_checkers::notation::history;

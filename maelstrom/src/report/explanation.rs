@@ -4,7 +4,7 @@
 //! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. The
 //! sentences are folded, and the arrow keys step through them.
 
-use eddy_harness::explanation::{Event, Explanation, Record};
+use eddy_harness::analysis::explanation::{Event, Explanation, Record};
 use eddy_inspect::drawing::{Layout, draw};
 use maud::{Markup, PreEscaped, html};
 

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use eddy_harness::svg::Svg;
-use eddy_harness::text::shortened;
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::tools::svg::Svg;
+use eddy_harness::tools::text::shortened;
 use eddy_inspect::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
 
 use crate::net::Fate;

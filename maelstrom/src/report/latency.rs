@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use eddy_harness::trace::{FaultInterval, Timing, timings};
+use eddy_harness::cluster::trace::{FaultInterval, Timing, timings};
 
 use super::plot::{Plot, Scale, Series};
 use crate::history::{History, Kind, quantile};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::trace::MessageTable;
+use eddy_harness::cluster::trace::MessageTable;
 use maud::{Markup, html};
 
 use crate::check::references::{Part, parts};

@@ -4,7 +4,7 @@
 use std::fs;
 
 use anyhow::{Context, Result, anyhow};
-use eddy_harness::store::{RunDirectory, RunState, RunSummary};
+use eddy_harness::run::store::{RunDirectory, RunState, RunSummary};
 
 use super::write_pages;
 use crate::stored::{Analysis, read_record};

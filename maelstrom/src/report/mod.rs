@@ -48,9 +48,9 @@ pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
 pub use builds::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
 pub use compare::Comparison;
-use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};
-use eddy_harness::trace::{FaultInterval, Phase, fault_intervals};
+use eddy_harness::analysis::explanation::Explanation;
+use eddy_harness::cluster::trace::{FaultInterval, Phase, fault_intervals};
+use eddy_harness::run::store::{NET_JOURNAL, RunDirectory, RunSummary};
 use eddy_inspect::recording::Recording;
 pub use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
@@ -61,7 +61,7 @@ use crate::check::{Finding, Results};
 use crate::edn::Value;
 use crate::history::History;
 use crate::stored::read_trace;
-use eddy_harness::evaluation::RunTrace;
+use eddy_harness::analysis::evaluation::RunTrace;
 
 /// The data from which all pages of a run are rendered.
 struct PageInputs<'a> {

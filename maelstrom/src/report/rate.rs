@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use eddy_harness::trace::{FaultInterval, Timing};
+use eddy_harness::cluster::trace::{FaultInterval, Timing};
 
 use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_harness::store::{RunDirectory, value_at};
+use eddy_harness::run::store::{RunDirectory, value_at};
 
 use super::NamedRun;
 use crate::edn::Value;

@@ -4,7 +4,7 @@
 //! therefore appear side by side, and even the shortest operation is visible. The page embeds the data of every
 //! operation, but creates DOM elements only for the operations that are scrolled into view.
 
-use eddy_harness::trace::FaultInterval;
+use eddy_harness::cluster::trace::FaultInterval;
 use eddy_inspect::recording::{Timeline, fault_to_json, operation_columns};
 use maud::{PreEscaped, html};
 

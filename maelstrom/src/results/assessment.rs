@@ -6,9 +6,9 @@
 
 use std::slice;
 
-use eddy_harness::ending::{Conclusion, MAX_RUNS_PER_VERDICT};
-use eddy_harness::text::counted;
-use eddy_harness::warning::WarningKind;
+use eddy_harness::analysis::ending::{Conclusion, MAX_RUNS_PER_VERDICT};
+use eddy_harness::run::warning::WarningKind;
+use eddy_harness::tools::text::counted;
 
 use super::targets::missed_targets;
 use super::{MachineLoad, Metric, RunResult};
@@ -152,7 +152,7 @@ pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) ->
 
 #[cfg(test)]
 mod tests {
-    use eddy_harness::warning::Warning;
+    use eddy_harness::run::warning::Warning;
 
     use super::*;
     use crate::results::SuiteResult;

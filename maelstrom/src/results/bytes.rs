@@ -1,6 +1,6 @@
 //! The metric for the size of a run's traffic, which the checkers' results do not have.
 
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 use super::{Metric, RunResult};
 

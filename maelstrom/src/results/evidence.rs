@@ -1,9 +1,9 @@
 //! Adds the explanation of a run to its result.
 
-use eddy_harness::ending::proofs;
-use eddy_harness::explanation::{Evidence, Explanation};
-use eddy_harness::stacks::Stacks;
-use eddy_harness::warning::Warning;
+use eddy_harness::analysis::ending::proofs;
+use eddy_harness::analysis::explanation::{Evidence, Explanation};
+use eddy_harness::run::warning::Warning;
+use eddy_harness::tools::stacks::Stacks;
 
 use super::RunResult;
 use crate::check::{Results, Verdict};

@@ -3,8 +3,8 @@
 //! A challenge tolerates failed requests, so these signs alone never fail a program. They are rarely intended, so the
 //! first line of a result mentions them.
 
-use eddy_harness::text::list;
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::run::warning::{Warning, WarningKind};
+use eddy_harness::tools::text::list;
 
 use super::Refusals;
 

@@ -1,6 +1,6 @@
 //! Names the section of a lesson that teaches how a challenge has failed.
 
-use eddy_harness::warning::WarningKind;
+use eddy_harness::run::warning::WarningKind;
 
 use super::{Metric, RunResult, SuiteResult};
 
@@ -183,7 +183,7 @@ mod tests {
 
     #[test]
     fn flood_leads_to_a_lesson_only_if_messages_are_limited() {
-        let flood = eddy_harness::host::TooManyMessages {
+        let flood = eddy_harness::cluster::host::TooManyMessages {
             limit: 1,
             at: Default::default(),
         };

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use eddy_harness::host::spawn;
-use eddy_harness::text::counted;
+use eddy_harness::cluster::host::spawn;
+use eddy_harness::tools::text::counted;
 use serde::{Deserialize, Serialize};
 
 /// The name of the file that stores the load during a real-time run.

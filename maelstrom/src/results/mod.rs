@@ -31,7 +31,7 @@ pub use assessment::Assessment;
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
 pub use curve::ScaledReference;
-pub use eddy_harness::metrics::{Metric, Metrics};
+pub use eddy_harness::run::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use latency::{Latencies, Latency, NEVER, NEVER_NOTE, never_seen_count};

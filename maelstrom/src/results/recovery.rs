@@ -2,8 +2,8 @@
 //! returns to full service after its faults end. The check reports each finding as a `Warning`, whose field `first`
 //! describes the first occurrence of the problem.
 
-use eddy_harness::ending::{Ending, has_only_missing_values};
-use eddy_harness::warning::{RecoveryStatus, Warning, WarningKind, Weight};
+use eddy_harness::analysis::ending::{Ending, has_only_missing_values};
+use eddy_harness::run::warning::{RecoveryStatus, Warning, WarningKind, Weight};
 
 use super::{RunResult, first_statement};
 use crate::check::Verdict;

@@ -1,7 +1,7 @@
 //! Counts the requests that nodes refused. A checker accepts a refusal, so a run can be valid although it served few
 //! requests.
 
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;

@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use eddy_harness::ending::{self, Conclusion, Ending, Observations};
-use eddy_harness::host::{Hang, Interrupted, TooManyMessages};
+use eddy_harness::analysis::ending::{self, Conclusion, Ending, Observations};
+use eddy_harness::cluster::host::{Hang, Interrupted, TooManyMessages};
 use eddy_harness::nemesis::{count_aimed_crashes, describe_file_crashes};
-use eddy_harness::phases::{Recovery, Storm};
-use eddy_harness::text::cut_off;
-use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
+use eddy_harness::run::phases::{Recovery, Storm};
+use eddy_harness::run::warning::{RecoveryObservation, Warning, WarningKind};
+use eddy_harness::tools::text::cut_off;
 use eddy_supervised_host::CannotSimulate;
 use rustix::io::Errno;
 

@@ -18,9 +18,9 @@
 use std::slice;
 use std::time::Duration;
 
-use eddy_harness::ending::{Conclusion, Ending};
-use eddy_harness::text::counted;
-use eddy_harness::warning::WarningKind;
+use eddy_harness::analysis::ending::{Conclusion, Ending};
+use eddy_harness::run::warning::WarningKind;
+use eddy_harness::tools::text::counted;
 
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_targets, worst_value};
@@ -428,7 +428,7 @@ impl SuiteResult {
                 unmeasured: Default::default(),
             });
             RunResult {
-                recovery_observation: eddy_harness::warning::RecoveryObservation::Worked,
+                recovery_observation: eddy_harness::run::warning::RecoveryObservation::Worked,
                 ..run
             }
         };

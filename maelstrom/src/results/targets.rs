@@ -9,8 +9,8 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::names::similar;
-use eddy_harness::text::{counted, rounded};
+use eddy_harness::tools::names::similar;
+use eddy_harness::tools::text::{counted, rounded};
 use serde::Serialize;
 
 use super::{Metric, Metrics, RunResult, never_seen_count};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::warning::{Warning, WarningKind, Weight};
+use eddy_harness::run::warning::{Warning, WarningKind, Weight};
 
 /// The maximum number of node names in one line of the summary.
 const MAX_LISTED_NODES: usize = 3;

@@ -15,9 +15,9 @@
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_harness::host::Interrupts;
-use eddy_harness::progress::print_above;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::cluster::host::Interrupts;
+use eddy_harness::run::store::RunDirectory;
+use eddy_harness::tools::progress::print_above;
 
 use super::{FileBudget, run_in_memory};
 use crate::results::RunResult;

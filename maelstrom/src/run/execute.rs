@@ -5,12 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Error, Result};
-use eddy_harness::ending::has_anomaly;
-use eddy_harness::evaluation;
-use eddy_harness::host::{CancelReason, Host, Interrupted, ProcessHost, scratch_directory};
-use eddy_harness::observer::{NoopObserver, Observer};
-use eddy_harness::phases::{self, Outcome, Plan, Progress};
-use eddy_harness::progress::print_above;
+use eddy_harness::analysis::ending::has_anomaly;
+use eddy_harness::analysis::evaluation;
+use eddy_harness::cluster::host::{
+    CancelReason, Host, Interrupted, ProcessHost, scratch_directory,
+};
+use eddy_harness::run::observer::{NoopObserver, Observer};
+use eddy_harness::run::phases::{self, Outcome, Plan, Progress};
+use eddy_harness::tools::progress::print_above;
 use eddy_supervised_host::SupervisedHost;
 
 use super::ScaledHost;
@@ -316,7 +318,7 @@ impl<'a> Execution<'a> {
 #[cfg(test)]
 mod tests {
     use broadcast::Variant;
-    use eddy_harness::host::{NodeFactory, SimulatedHost};
+    use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
     use glomers::Context;
 
     use super::*;

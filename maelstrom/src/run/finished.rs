@@ -10,12 +10,12 @@ use crate::report;
 use crate::spec::own_program_name;
 use crate::stored::read_trace;
 use crate::workload::AnyWorkload;
-use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
-use eddy_harness::host::{CancelReason, Cancellation};
-use eddy_harness::phases::Recovery;
-use eddy_harness::stacks::Stacks;
-use eddy_harness::store::{RunDirectory, RunRecord, RunSummary};
-use eddy_harness::warning::Warning;
+use eddy_harness::analysis::evaluation::{DrawPages, RunTrace, RunWriter};
+use eddy_harness::cluster::host::{CancelReason, Cancellation};
+use eddy_harness::run::phases::Recovery;
+use eddy_harness::run::store::{RunDirectory, RunRecord, RunSummary};
+use eddy_harness::run::warning::Warning;
+use eddy_harness::tools::stacks::Stacks;
 
 /// After a signal, the explanation and the report of a run with more messages than this are left out. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that

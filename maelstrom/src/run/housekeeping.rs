@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::run::store::RunDirectory;
+use eddy_harness::tools::stderr::eprint_line;
 use walkdir::WalkDir;
 
 const STORE: &str = "store";

@@ -1,7 +1,7 @@
 //! Arranges the end of a command's output so that its result is still on the screen.
 
-use eddy_harness::screen::{Size, Stream};
-use eddy_harness::terminal::{Color, print, print_in};
+use eddy_harness::tools::screen::{Size, Stream};
+use eddy_harness::tools::terminal::{Color, print, print_in};
 
 /// One or more lines of output.
 pub struct Line {

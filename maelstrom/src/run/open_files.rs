@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::Error;
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
 

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use eddy_harness::store::{RunDirectory, RunRecord, RunSummary, warnings_for_failed_writes};
+use eddy_harness::run::store::{RunDirectory, RunRecord, RunSummary, warnings_for_failed_writes};
 
 use super::console::Console;
 use super::last_screen::{LastScreen, Line, joined};
@@ -25,10 +25,10 @@ use crate::spec::{
     Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, own_program_name, with_flag,
 };
 use crate::steering::InteractiveSteering;
-use eddy_harness::evaluation;
-use eddy_harness::host::{Hang, Host, Interrupted, Interrupts};
-use eddy_harness::phases::{Outcome, Plan, RecordedPrefix, StormPolicy};
-use eddy_harness::stacks::Stacks;
+use eddy_harness::analysis::evaluation;
+use eddy_harness::cluster::host::{Hang, Host, Interrupted, Interrupts};
+use eddy_harness::run::phases::{Outcome, Plan, RecordedPrefix, StormPolicy};
+use eddy_harness::tools::stacks::Stacks;
 use eddy_supervised_host::SupervisedHost;
 
 /// Connects a run in progress to the browsers in which users watch and control it.

@@ -9,9 +9,9 @@
 
 use std::time::Duration;
 
-use eddy_harness::ending::{Conclusion, Ending};
-use eddy_harness::host::TooManyMessages;
-use eddy_harness::phases::{Plan, Storm};
+use eddy_harness::analysis::ending::{Conclusion, Ending};
+use eddy_harness::cluster::host::TooManyMessages;
+use eddy_harness::run::phases::{Plan, Storm};
 
 use crate::check::Verdict;
 use crate::results::RunResult;

@@ -5,7 +5,9 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use eddy_harness::store::{LineStream, MESSAGES_FILE, RunDirectory, warnings_for_failed_writes};
+use eddy_harness::run::store::{
+    LineStream, MESSAGES_FILE, RunDirectory, warnings_for_failed_writes,
+};
 
 use super::console::Console;
 use crate::history::Operation;
@@ -14,8 +16,8 @@ use crate::net::MessageLog;
 use crate::results::LoadMeter;
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::ScheduledCommand;
-use eddy_harness::observer::{Event, Observer, Transit};
-use eddy_harness::trace::{LogLine, StateReport};
+use eddy_harness::cluster::trace::{LogLine, StateReport};
+use eddy_harness::run::observer::{Event, Observer, Transit};
 
 /// The name of the file that records the commands given during a run, with their times. For example, a viewer can give
 /// a command to inject a fault.

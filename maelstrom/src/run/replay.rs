@@ -12,11 +12,11 @@ use crate::seed::Seed;
 use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};
 use crate::stored::read_trace;
-use eddy_harness::ending::Ending;
-use eddy_harness::explanation::Replayer;
-use eddy_harness::host::Interrupted;
-use eddy_harness::observer::{Event, Observer};
-use eddy_harness::store::{MESSAGES_FILE, RunSummary};
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::analysis::explanation::Replayer;
+use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::run::observer::{Event, Observer};
+use eddy_harness::run::store::{MESSAGES_FILE, RunSummary};
 
 /// The number of messages that a replay must reproduce. This covers a typical run of challenge 3c, and about three
 /// seconds of challenges 5 and 6. A program that is not deterministic usually differs much earlier, and a complete

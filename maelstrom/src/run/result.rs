@@ -4,12 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::ending::Ending;
-use eddy_harness::host::Interrupted;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::cluster::trace::MessageTable;
 use eddy_harness::nemesis::describe_file_crashes;
-use eddy_harness::stacks::Stacks;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::trace::MessageTable;
+use eddy_harness::tools::stacks::Stacks;
+use eddy_harness::tools::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};

@@ -8,10 +8,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::host::{
+use eddy_harness::cluster::host::{
     BuildTool, CrashPoint, Event, Host, RecentOutput, StderrLine, TimerScale, TooManyMessages,
 };
-use eddy_harness::stacks::{Dump, Exception};
+use eddy_harness::tools::stacks::{Dump, Exception};
 
 /// A host whose nodes seem to have shorter or longer timers.
 pub struct ScaledHost<H> {

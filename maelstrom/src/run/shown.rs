@@ -1,8 +1,8 @@
 //! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
-use eddy_harness::screen::Stream;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::screen::Stream;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::changed_program::find_failing_variation;
 use super::console::print_fitted;

@@ -15,16 +15,16 @@ use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use crate::stored::{Disagreement, describe_slowest_value};
 use crate::table::{LINE_WIDTH, wrap_text};
-use eddy_harness::ending::{Conclusion, Ending, proofs};
-use eddy_harness::explanation::warning_with_operation;
-use eddy_harness::screen::Stream;
-use eddy_harness::stacks::Stacks;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{
+use eddy_harness::analysis::ending::{Conclusion, Ending, proofs};
+use eddy_harness::analysis::explanation::warning_with_operation;
+use eddy_harness::run::store::{
     MESSAGES_FILE, NET_JOURNAL, RunSummary, connected_latency, stable_latency, value_at,
 };
-use eddy_harness::terminal::Color;
-use eddy_harness::text::{self, counted, cut_off};
+use eddy_harness::tools::screen::Stream;
+use eddy_harness::tools::stacks::Stacks;
+use eddy_harness::tools::stderr::eprint_line;
+use eddy_harness::tools::terminal::Color;
+use eddy_harness::tools::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
 /// The checkers' reports are cut off where a summary would exceed this many lines. The description, the metrics and
@@ -376,7 +376,7 @@ impl ConsoleSummary<'_> {
         let Some(end_time) = end_time else {
             return Vec::new();
         };
-        let mut moves = eddy_harness::trace::adversary_moves(self.run.history);
+        let mut moves = eddy_harness::cluster::trace::adversary_moves(self.run.history);
         moves.retain(|adversary_move| adversary_move.at <= end_time);
         if moves.is_empty() {
             return Vec::new();

@@ -1,9 +1,9 @@
 //! Gets the stacks of a run whose requests timed out. Its nodes have usually recovered by the end,
 //! and asking a node for its stacks kills it, so a second run stops at the first timeout instead.
 
-use eddy_harness::host::{Host, scratch_directory};
-use eddy_harness::inquiry::TimeoutWatch;
-use eddy_harness::stacks::Stacks;
+use eddy_harness::analysis::inquiry::TimeoutWatch;
+use eddy_harness::cluster::host::{Host, scratch_directory};
+use eddy_harness::tools::stacks::Stacks;
 
 use super::FinishedRun;
 use crate::spec::RunPlan;

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use eddy_harness::ending::proofs;
-use eddy_harness::host::Interrupts;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::analysis::ending::proofs;
+use eddy_harness::cluster::host::Interrupts;
+use eddy_harness::run::store::RunDirectory;
 use serde_json::Value as Json;
 
 use super::console::print;

@@ -4,9 +4,9 @@ use std::slice;
 use std::thread;
 
 use anyhow::Result;
-use eddy_harness::ending::Ending;
-use eddy_harness::host::{CancelReason, Interrupted, Interrupts};
-use eddy_harness::progress::print_above;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::{CancelReason, Interrupted, Interrupts};
+use eddy_harness::tools::progress::print_above;
 
 use super::board::Board;
 use super::maelstrom::Maelstrom;

@@ -15,8 +15,8 @@ use std::thread::{self, Scope};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_harness::progress;
-use eddy_harness::text::counted;
+use eddy_harness::tools::progress;
+use eddy_harness::tools::text::counted;
 use indicatif::ProgressBar;
 
 use super::announcer::Announcer;

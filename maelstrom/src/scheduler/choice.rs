@@ -4,8 +4,8 @@
 //! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::Cancellation;
-use eddy_harness::text::counted;
+use eddy_harness::cluster::host::Cancellation;
+use eddy_harness::tools::text::counted;
 use eddy_supervised_host::{CannotSimulate, SupervisedHost};
 
 use super::Task;

@@ -3,8 +3,8 @@
 
 use std::slice;
 
-use eddy_harness::ending::Ending;
-use eddy_harness::warning::WarningKind;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::run::warning::WarningKind;
 
 use super::{Job, Purpose, RunPreferences, Storage};
 use crate::results::{Assessment, Bench, RunResult, SuiteResult};

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use eddy_harness::ending::Ending;
-use eddy_harness::host::Interrupted;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::Strategies;
 use crate::Workbench;

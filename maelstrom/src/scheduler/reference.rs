@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use eddy_harness::host::{NodeFactory, SimulatedHost, TimerScale};
+use eddy_harness::cluster::host::{NodeFactory, SimulatedHost, TimerScale};
 use glomers::{Context, IntoNode};
 
 use super::{Job, Task};

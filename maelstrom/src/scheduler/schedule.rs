@@ -14,10 +14,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use eddy_harness::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
-use eddy_harness::progress::print_above;
-use eddy_harness::screen::line_width;
-use eddy_harness::text::counted;
+use eddy_harness::cluster::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
+use eddy_harness::tools::progress::print_above;
+use eddy_harness::tools::screen::line_width;
+use eddy_harness::tools::text::counted;
 
 use super::board::{Board, RunKey};
 use super::capacity::{Demand, nodes_max, real_time_seconds};

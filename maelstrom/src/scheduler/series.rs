@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use eddy_harness::host::CancelReason;
-use eddy_harness::store::RunRecord;
+use eddy_harness::cluster::host::CancelReason;
+use eddy_harness::run::store::RunRecord;
 use jiff::ZonedDateTime;
 
 use super::{Job, Purpose, Storage};

@@ -9,9 +9,9 @@ use std::slice;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::ending::{Conclusion, Ending};
-use eddy_harness::host::{CancelReason, Interrupted};
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::analysis::ending::{Conclusion, Ending};
+use eddy_harness::cluster::host::{CancelReason, Interrupted};
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::swarm::{Requirements, Strategy};
 use super::{Purpose, Task, overload, purpose};
@@ -228,7 +228,7 @@ impl Strategies {
 mod tests {
     use std::path::Path;
 
-    use eddy_harness::host::{NodeFactory, SimulatedHost};
+    use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
     use glomers::{Context, Node};
     use serde_json::{Value as Json, json};
 

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_harness::host::{CancelReason, Cancellation};
+use eddy_harness::cluster::host::{CancelReason, Cancellation};
 use rustix::time::{ClockId, clock_gettime};
 
 /// The stack size of a worker. The checkers recurse into the values that nodes return, and those values can be deeply

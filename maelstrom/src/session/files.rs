@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use eddy_harness::host::{BuildTool, file_stamp, on_path};
+use eddy_harness::cluster::host::{BuildTool, file_stamp, on_path};
 
 use super::environment::variable_stamps;
 

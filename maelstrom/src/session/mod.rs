@@ -19,8 +19,8 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Build, CancelReason, Cancellation, Command, Snapshot};
-use eddy_harness::progress::print_above;
+use eddy_harness::cluster::host::{Build, CancelReason, Cancellation, Command, Snapshot};
+use eddy_harness::tools::progress::print_above;
 
 pub use environment::changed_variables;
 pub use files::{Files, is_code, is_source};

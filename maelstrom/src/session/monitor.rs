@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use eddy_harness::host::TimerScale;
-use eddy_harness::observer::Position;
-use eddy_harness::store::RunRecord;
+use eddy_harness::cluster::host::TimerScale;
+use eddy_harness::run::observer::Position;
+use eddy_harness::run::store::RunRecord;
 
 use crate::results::RunResult;
 

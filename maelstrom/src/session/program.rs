@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use eddy_harness::host::{Build, Snapshot};
+use eddy_harness::cluster::host::{Build, Snapshot};
 
 use super::{Files, SharedFiles};
 

@@ -16,9 +16,9 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
-use eddy_harness::ending::Conclusion;
-use eddy_harness::progress::print_above;
-use eddy_harness::warning::WarningKind;
+use eddy_harness::analysis::ending::Conclusion;
+use eddy_harness::run::warning::WarningKind;
+use eddy_harness::tools::progress::print_above;
 use walkdir::{DirEntry, WalkDir};
 
 use super::files::ProgramText;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::ArgPredicate;
-use eddy_harness::host::{Command, TimerScale};
+use eddy_harness::cluster::host::{Command, TimerScale};
 
 use super::Seeds;
 use super::values::{

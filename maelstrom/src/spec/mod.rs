@@ -45,7 +45,7 @@ use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, DataModel, Settings};
 use eddy_harness::generator::Access;
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::TestConfig;
 use crate::history::read_text;
-use eddy_harness::limits::NODES;
+use eddy_harness::tools::limits::NODES;
 
 /// The size of Maelstrom's default cluster, whose nodes are numbered from 1.
 pub(super) const DEFAULT_NODE_COUNT: usize = 5;

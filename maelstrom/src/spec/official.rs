@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use eddy_harness::store::RunRecord;
+use eddy_harness::run::store::RunRecord;
 
 use super::TestSpec;
 use crate::Workbench;

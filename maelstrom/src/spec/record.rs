@@ -4,7 +4,7 @@
 use super::RunPlan;
 use super::command_line::command_line;
 use crate::session::Program;
-use eddy_harness::store::RunRecord;
+use eddy_harness::run::store::RunRecord;
 
 /// Builds the record for a run. The record gives the current time as the
 /// run's start time.

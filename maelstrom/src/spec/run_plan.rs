@@ -21,8 +21,8 @@ use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_harness::generator::PinnedOperation;
-use eddy_harness::phases::{Plan, StormPolicy};
-use eddy_harness::text::counted;
+use eddy_harness::run::phases::{Plan, StormPolicy};
+use eddy_harness::tools::text::counted;
 
 /// The parameters of one run of a test.
 pub struct RunPlan<'a> {

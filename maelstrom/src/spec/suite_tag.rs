@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use anyhow::{Context, Result};
-use eddy_harness::metrics::Metric;
-use eddy_harness::store::{RunDirectory, RunRecord};
+use eddy_harness::run::metrics::Metric;
+use eddy_harness::run::store::{RunDirectory, RunRecord};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::official::matching_suites;

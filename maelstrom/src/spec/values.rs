@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::workload::Settings;
-use eddy_harness::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
+use eddy_harness::tools::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_OR_RUNS};
 
 /// The number of client threads, in total or per node. On the command line, the suffix `n` means "per node", as in
 /// `2n`.

@@ -1,14 +1,14 @@
 //! Checks and explains a stored history again. Every command that says what went wrong in a Maelstrom run gets that
 //! from here, and so does `eddy analyze` for any history.
 
-use eddy_harness::audits::audit_history;
-use eddy_harness::ending::proofs;
-use eddy_harness::evaluation::{RunTrace, add_observations};
-use eddy_harness::maelstrom_run::MaelstromRun;
-use eddy_harness::stacks::Stacks;
-use eddy_harness::store::{RunDirectory, RunState, RunSummary};
-use eddy_harness::text::counted;
-use eddy_harness::warning::Warning;
+use eddy_harness::analysis::ending::proofs;
+use eddy_harness::analysis::evaluation::{RunTrace, add_observations};
+use eddy_harness::analysis::maelstrom_run::MaelstromRun;
+use eddy_harness::run::audits::audit_history;
+use eddy_harness::run::store::{RunDirectory, RunState, RunSummary};
+use eddy_harness::run::warning::Warning;
+use eddy_harness::tools::stacks::Stacks;
+use eddy_harness::tools::text::counted;
 
 use super::disagreement::{Disagreement, adopt_maelstrom_verdict, is_anomaly_missed};
 use super::messages::read_trace;

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use eddy_harness::ending::has_anomaly;
-use eddy_harness::store::{RunDirectory, failed_checkers};
-use eddy_harness::text::cut_off;
+use eddy_harness::analysis::ending::has_anomaly;
+use eddy_harness::run::store::{RunDirectory, failed_checkers};
+use eddy_harness::tools::text::cut_off;
 
 use crate::check::{Results, Verdict};
 use crate::edn::Value;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::{MAELSTROM_STORE, RunDirectory, is_copied_link};
+use eddy_harness::run::store::{MAELSTROM_STORE, RunDirectory, is_copied_link};
 use walkdir::{DirEntry, WalkDir};
 
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use eddy_harness::ending::Ending;
-use eddy_harness::store::{MaelstromFailure, RunDirectory, RunRecord};
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::run::store::{MaelstromFailure, RunDirectory, RunRecord};
 use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 

@@ -5,10 +5,10 @@ use std::io::BufReader;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_harness::evaluation::RunTrace;
-use eddy_harness::maelstrom_run;
-use eddy_harness::store::{MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunSummary};
-use eddy_harness::trace::MessageTable;
+use eddy_harness::analysis::evaluation::RunTrace;
+use eddy_harness::analysis::maelstrom_run;
+use eddy_harness::cluster::trace::MessageTable;
+use eddy_harness::run::store::{MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunSummary};
 
 use crate::history::History;
 

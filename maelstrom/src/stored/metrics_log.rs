@@ -6,7 +6,7 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
 
-use eddy_harness::store::{RunDirectory, RunRecord, create_in_store};
+use eddy_harness::run::store::{RunDirectory, RunRecord, create_in_store};
 
 use super::measurement::{Measurement, Status, bench_of, test_options};
 use super::{StoredRun, find_runs};

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use eddy_harness::limits::STORED_FILE_BYTES;
-use eddy_harness::store::{
+use eddy_harness::run::store::{
     INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
+use eddy_harness::tools::limits::STORED_FILE_BYTES;
 
 use super::{Analysis, Source, results_with_connected_latencies, store_of, text};
 use crate::edn::{self, Value};

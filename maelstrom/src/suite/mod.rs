@@ -26,7 +26,7 @@ use anyhow::{Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use eddy_harness::metrics::Metric;
+use eddy_harness::run::metrics::Metric;
 pub use programs::{
     BUNDLED_PROGRAMS_ADVICE, HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, directory_of_eddy,
     selects_step,
@@ -325,7 +325,7 @@ impl Suite {
 
 #[cfg(test)]
 mod tests {
-    use eddy_harness::metrics::Metrics;
+    use eddy_harness::run::metrics::Metrics;
 
     use super::*;
 

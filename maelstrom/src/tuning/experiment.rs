@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use anyhow::{Result, bail};
-use eddy_harness::ending::Ending;
-use eddy_harness::host::Interrupts;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::text::list;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::Interrupts;
+use eddy_harness::tools::stderr::eprint_line;
+use eddy_harness::tools::text::list;
 
 use super::{Parameter, Round, Setting, Trial, Tuning, has_trade_off};
 use crate::Workbench;

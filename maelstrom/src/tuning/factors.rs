@@ -4,7 +4,7 @@
 //! factors around 1, continues outward while that can help, and then looks between its points.
 //! Predictions only choose the next run. The answer comes from measurements alone.
 
-use eddy_harness::host::TimerScale;
+use eddy_harness::cluster::host::TimerScale;
 
 use super::trial::Usage;
 use super::{ROOMY_USAGE, Score, Status, Trial, Tuning};

@@ -12,7 +12,7 @@ mod setting;
 pub mod tests;
 mod trial;
 
-use eddy_harness::host::TimerScale;
+use eddy_harness::cluster::host::TimerScale;
 
 use crate::results::Metric;
 use crate::suite::Suite;

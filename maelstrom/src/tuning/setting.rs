@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
 
-use eddy_harness::host::TimerScale;
+use eddy_harness::cluster::host::TimerScale;
 
 use crate::spec::{TestConfig, shell_quote};
 

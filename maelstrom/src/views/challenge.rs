@@ -3,9 +3,9 @@
 
 use std::iter::repeat;
 
-use eddy_harness::ending::Ending;
-use eddy_harness::terminal::print;
-use eddy_harness::text::counted;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::tools::terminal::print;
+use eddy_harness::tools::text::counted;
 
 use super::challenge_metrics::format_metrics;
 use super::recovery::Recoveries;

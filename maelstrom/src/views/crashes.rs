@@ -1,7 +1,7 @@
 //! Says what a search with `--crashes` has shown, if it found no bug.
 
-use eddy_harness::ending::Conclusion;
-use eddy_harness::text::counted;
+use eddy_harness::analysis::ending::Conclusion;
+use eddy_harness::tools::text::counted;
 
 use crate::results::RunResult;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use eddy_harness::warning::Warning;
+use eddy_harness::run::warning::Warning;
 use jiff::ZonedDateTime;
 use serde_json::{Value as Json, json};
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::RunRecord;
+use eddy_harness::run::store::RunRecord;
 use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, format_metric_or_dash};

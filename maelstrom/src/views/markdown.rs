@@ -1,6 +1,6 @@
 //! Turns the Markdown of the workloads' and services' pages into text for a terminal.
 
-use eddy_harness::screen::{line_width, wrap};
+use eddy_harness::tools::screen::{line_width, wrap};
 
 use crate::table::wrap_text;
 

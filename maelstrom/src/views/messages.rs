@@ -1,6 +1,8 @@
 //! Formats the output of the command `eddy messages`, which lists a run's messages, log lines and node states.
 
-use eddy_harness::trace::{LogLine, MessageRow, MessageTable, NodeState, Phase, RecoveryRecord};
+use eddy_harness::cluster::trace::{
+    LogLine, MessageRow, MessageTable, NodeState, Phase, RecoveryRecord,
+};
 use serde_json::json;
 
 use crate::history::History;

@@ -21,8 +21,8 @@ mod warnings;
 
 use std::collections::BTreeSet;
 
-use eddy_harness::terminal::Color;
-use eddy_harness::text::{counted, list};
+use eddy_harness::tools::terminal::Color;
+use eddy_harness::tools::text::{counted, list};
 
 use crate::results::{Assessment, Bench, SuiteResult};
 use crate::run::detail_lines;

@@ -7,7 +7,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::text::{counted, shortened};
+use eddy_harness::tools::text::{counted, shortened};
 use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 

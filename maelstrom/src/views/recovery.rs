@@ -7,9 +7,9 @@
 
 use std::time::Duration;
 
-use eddy_harness::phases::{Failover, Recovery};
-use eddy_harness::text::{counted, list};
-use eddy_harness::warning::{RecoveryStatus, WarningKind};
+use eddy_harness::run::phases::{Failover, Recovery};
+use eddy_harness::run::warning::{RecoveryStatus, WarningKind};
+use eddy_harness::tools::text::{counted, list};
 use serde_json::{Value as Json, json};
 
 use crate::results::RunResult;

@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_harness::text::{counted, cut_off};
-use eddy_harness::warning::Weight;
+use eddy_harness::run::warning::Weight;
+use eddy_harness::tools::text::{counted, cut_off};
 use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::terminal::print;
-use eddy_harness::text::{counted, list};
-use eddy_harness::warning::WarningKind;
+use eddy_harness::run::warning::WarningKind;
+use eddy_harness::tools::terminal::print;
+use eddy_harness::tools::text::{counted, list};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 

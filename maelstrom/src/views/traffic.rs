@@ -3,9 +3,9 @@
 //! If the workload spreads values through the cluster, as `broadcast` does, the report also shows how they spread. The
 //! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
 
-use eddy_harness::screen::Stream;
-use eddy_harness::store::RunRecord;
-use eddy_harness::text::{counted, shortened};
+use eddy_harness::run::store::RunRecord;
+use eddy_harness::tools::screen::Stream;
+use eddy_harness::tools::text::{counted, shortened};
 use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
 use serde_json::{Value as Json, json};
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::run::warning::{Warning, WarningKind};
 
 use crate::results::{RunResult, SuiteResult, is_handler_problem};
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use eddy_harness::text::shell_quote;
+use eddy_harness::tools::text::shell_quote;
 
 /// The script's path in the repository.
 const SCRIPT: &str = "scripts/eddy-container";

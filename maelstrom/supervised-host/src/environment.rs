@@ -17,8 +17,8 @@ use eddy_supervisor::Supervisor;
 use tempfile::TempDir;
 
 use super::CannotSimulate;
-use eddy_harness::host::node_command;
-use eddy_harness::host::{
+use eddy_harness::cluster::host::node_command;
+use eddy_harness::cluster::host::{
     Cancellation, Command, scratch_directory, use_python_hook, write_python_hook,
 };
 

@@ -24,16 +24,16 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
-use eddy_harness::host::{
+use eddy_harness::cluster::host::{
     Build, BuildTool, Cancellation, Command, CrashPoint, Debuggers, Event, Hang, Host, Interrupts,
     Outputs, RecentOutput, SHELL_HINT, StderrLine, TimerScale, TooManyMessages, file_names,
     raise_file_limit,
 };
-use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
 use eddy_harness::seed::Seed;
-use eddy_harness::stacks::{Dump, Exception, Obstacle};
-use eddy_harness::text::cut_off;
+use eddy_harness::tools::limits::BACKLOG_BYTES;
+use eddy_harness::tools::stacks::{Dump, Exception, Obstacle};
+use eddy_harness::tools::text::cut_off;
 use environment::{Sandbox, data_directory, replayable_command};
 use process::{Process, start_time};
 use warm_up::warm_up;
@@ -101,7 +101,7 @@ impl SupervisedHost {
         eddy_supervisor::probe().map_err(|error| CannotSimulate::for_machine(&error))
     }
 
-    /// Creates a host for the nodes with the given names. See [`ProcessHost::new`](eddy_harness::host::ProcessHost::new) for the
+    /// Creates a host for the nodes with the given names. See [`ProcessHost::new`](eddy_harness::cluster::host::ProcessHost::new) for the
     /// paths of the log files and data directories. If `log_dir` is `None`, there are no log files, and the data
     /// directories are temporary.
     ///

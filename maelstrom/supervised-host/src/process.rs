@@ -8,9 +8,9 @@ use eddy_supervisor::{Error, Guest};
 use glomers::stable_hash_with;
 use rustix::process::Pid;
 
-use eddy_harness::host::{Build, StackRequest, Target, TimerScale};
+use eddy_harness::cluster::host::{Build, StackRequest, Target, TimerScale};
 use eddy_harness::seed::Seed;
-use eddy_harness::stacks::Dump;
+use eddy_harness::tools::stacks::Dump;
 
 /// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
 /// the pipe and scheduler delays of a real run.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use eddy_harness::host::BuildTool;
+use eddy_harness::cluster::host::BuildTool;
 use eddy_supervisor::Error;
 
 use super::container;

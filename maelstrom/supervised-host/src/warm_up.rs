@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::environment::{Sandbox, command_with_caching, replayable_command};
-use eddy_harness::host::{Build, Cancellation};
+use eddy_harness::cluster::host::{Build, Cancellation};
 
 /// How long a program may take to start, in virtual time. A program has started once it reads from stdin. This timeout
 /// equals the timeout for a node's `init` request.

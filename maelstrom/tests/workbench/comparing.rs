@@ -155,7 +155,7 @@ pub(crate) fn can_simulate() -> bool {
     let is_supported =
         python_path().is_some() && eddy_supervised_host::SupervisedHost::check_available().is_ok();
     if !is_supported {
-        eddy_harness::skip::skipped("python3, or ptrace on Linux");
+        eddy_harness::tools::skip::skipped("python3, or ptrace on Linux");
     }
     is_supported
 }

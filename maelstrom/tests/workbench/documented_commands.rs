@@ -12,7 +12,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
 use test_support::markdown::{Part, parts};

@@ -19,7 +19,7 @@ pub(crate) fn isolated_eddy() -> Command {
 pub(crate) fn workspace_binary(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !path.is_file() {
-        eddy_harness::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
+        eddy_harness::tools::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
     }
     Some(path).filter(|path| path.is_file())
 }

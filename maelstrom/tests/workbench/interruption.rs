@@ -143,7 +143,7 @@ for message in map(json.loads, sys.stdin):
 #[ignore = "needs Python"]
 fn interrupted_recovery_check_does_not_fail_a_swarm() {
     let Some(python) = python_path() else {
-        return eddy_harness::skip::skipped("python3");
+        return eddy_harness::tools::skip::skipped("python3");
     };
     let eddy = Eddy::new();
     let node = eddy.path("node.py");

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-pub(super) use eddy_harness::skip::skipped;
+pub(super) use eddy_harness::tools::skip::skipped;
 
 /// The exit status and output of a program.
 pub(super) struct ProgramOutput {

@@ -7,7 +7,7 @@
 use std::fs;
 use std::process::Command;
 
-use eddy_harness::limits::*;
+use eddy_harness::tools::limits::*;
 
 use crate::processes::{Eddy, ProcessOutput};
 

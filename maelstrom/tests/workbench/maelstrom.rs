@@ -64,7 +64,7 @@ impl TestDirectory {
     fn with_log(fixture: &str, file_name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
-        let logs = manifest_path("harness/src/store/upstream/logs");
+        let logs = manifest_path("harness/src/run/store/upstream/logs");
         fs::copy(logs.join(fixture), dir.path("recorded").join(file_name)).unwrap();
         dir
     }

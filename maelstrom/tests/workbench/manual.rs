@@ -6,9 +6,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use eddy_checkers::{edn, history};
-use eddy_harness::limits::*;
 use eddy_harness::nemesis::Faults;
-use eddy_harness::warning::{WarningKind, Weight};
+use eddy_harness::run::warning::{WarningKind, Weight};
+use eddy_harness::tools::limits::*;
 use expect_test::expect_file;
 
 use crate::comparing::{can_simulate, create_test_directory, run_eddy};

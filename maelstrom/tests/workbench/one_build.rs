@@ -135,7 +135,7 @@ const WAYS: [Way; 8] = [
 #[ignore = "needs Go and Python"]
 fn only_new_contents_of_a_named_file_stop_a_test() {
     if !["go", "make", "python3"].into_iter().all(is_installed) {
-        return eddy_harness::skip::skipped("Go, Make and Python");
+        return eddy_harness::tools::skip::skipped("Go, Make and Python");
     }
     // With an empty cache, every way would compile Go's standard library at once.
     shell(&Eddy::new(), "go build encoding/json");

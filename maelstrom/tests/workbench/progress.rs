@@ -29,7 +29,7 @@ for count, message in enumerate(map(json.loads, sys.stdin)):
 /// Starts a simulated test of [`NODE`], or returns `None` if this machine cannot run it.
 fn start_python_node(eddy: &Eddy, test: &str, argument: &str) -> Option<EddyProcess> {
     let Some(python) = python_path() else {
-        eddy_harness::skip::skipped("python3");
+        eddy_harness::tools::skip::skipped("python3");
         return None;
     };
     fs::write(eddy.path("node.py"), NODE).unwrap();
@@ -71,7 +71,7 @@ for count, message in enumerate(map(json.loads, sys.stdin)):
 #[ignore = "needs Python and ptrace"]
 fn report_of_another_seed_than_the_announced_one_is_pointed_out() {
     let Some(python) = python_path() else {
-        return eddy_harness::skip::skipped("python3");
+        return eddy_harness::tools::skip::skipped("python3");
     };
     if !can_simulate() {
         return;
@@ -114,7 +114,7 @@ for message in map(json.loads, sys.stdin):
 #[ignore = "needs Python and ptrace"]
 fn unmatched_reply_is_the_headline_and_nothing_follows_from_it() {
     let Some(python) = python_path() else {
-        return eddy_harness::skip::skipped("python3");
+        return eddy_harness::tools::skip::skipped("python3");
     };
     if !can_simulate() {
         return;

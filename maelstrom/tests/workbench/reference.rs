@@ -148,7 +148,7 @@ fn stored_references() -> Vec<Reference> {
 
 fn can_simulate(bin: &str) -> bool {
     if SupervisedHost::check_available().is_err() {
-        eddy_harness::skip::skipped("ptrace on Linux");
+        eddy_harness::tools::skip::skipped("ptrace on Linux");
         return false;
     }
     workspace_binary(bin).is_some()

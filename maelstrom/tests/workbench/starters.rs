@@ -126,7 +126,7 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
 /// requests in both runs.
 fn assert_deterministic(language: &Language, directory: &Path) {
     if SupervisedHost::check_available().is_err() {
-        return eddy_harness::skip::skipped("ptrace on Linux");
+        return eddy_harness::tools::skip::skipped("ptrace on Linux");
     }
     let record_messages = || {
         assert_succeeds(
@@ -165,7 +165,7 @@ fn starter_nodes_reply_and_forward_requests() {
     for language in &LANGUAGES {
         let name = language.name;
         if let Some(missing_tool) = language.tools.iter().find(|tool| !is_installed(tool)) {
-            eddy_harness::skip::skipped(&format!("the {name} starter needs {missing_tool}"));
+            eddy_harness::tools::skip::skipped(&format!("the {name} starter needs {missing_tool}"));
             continue;
         }
         let new_arguments = ["new", "--lang", name, name];

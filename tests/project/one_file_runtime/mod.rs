@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use serde::Deserialize;
 
 use crate::compile::Runtime;

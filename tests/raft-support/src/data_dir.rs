@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use eddy_harness::time_limit::TimeLimit;
+use eddy_harness::tools::time_limit::TimeLimit;
 use glomers::{AnyNode, Context, Result};
 use raft::FileDisk;
 use serde_json::{Value, json};

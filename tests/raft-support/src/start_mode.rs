@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
-use eddy_harness::time_limit::TimeLimit;
+use eddy_harness::tools::time_limit::TimeLimit;
 use serde_json::json;
 
 /// Asserts that a new node holds a roll call only if it has `--data-dir`, unless `--start` says otherwise.

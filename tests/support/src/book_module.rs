@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 
 const TARGET: &str = "wasm32-wasip1";
 

@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use eddy_harness::cluster::trace::{EndpointRole, MessageEvent, role};
 use eddy_harness::net::Fate;
 use eddy_harness::simulation::Run;
-use eddy_harness::trace::{EndpointRole, MessageEvent, role};
 use eddy_harness::workload::{RequestSpec, Source, built_in};
 use serde_json::{Value, json};
 

@@ -6,10 +6,10 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use eddy_harness::run::warning::RecoveryStatus;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Outage, Simulation, ms, secs};
 use eddy_harness::steering::Command;
-use eddy_harness::warning::RecoveryStatus;
 
 use crate::search::{Bound, search};
 

@@ -13,23 +13,29 @@ use serde::{Deserialize, Serialize};
 
 /// The workloads of the Gossip Glomers challenges, in order, with the paths of their protocol descriptions.
 pub const CHALLENGES: [(&str, &str); 6] = [
-    ("echo", "maelstrom/harness/src/workload/echo/protocol.md"),
+    (
+        "echo",
+        "maelstrom/harness/src/run/workload/echo/protocol.md",
+    ),
     (
         "unique-ids",
-        "maelstrom/harness/src/workload/unique_ids/protocol.md",
+        "maelstrom/harness/src/run/workload/unique_ids/protocol.md",
     ),
     (
         "broadcast",
-        "maelstrom/harness/src/workload/broadcast/protocol.md",
+        "maelstrom/harness/src/run/workload/broadcast/protocol.md",
     ),
     (
         "g-counter",
-        "maelstrom/harness/src/workload/counter/g_counter.md",
+        "maelstrom/harness/src/run/workload/counter/g_counter.md",
     ),
-    ("kafka", "maelstrom/harness/src/workload/kafka/protocol.md"),
+    (
+        "kafka",
+        "maelstrom/harness/src/run/workload/kafka/protocol.md",
+    ),
     (
         "txn-rw-register",
-        "maelstrom/harness/src/workload/txn/rw_register.md",
+        "maelstrom/harness/src/run/workload/txn/rw_register.md",
     ),
 ];
 

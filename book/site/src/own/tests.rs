@@ -63,7 +63,9 @@ fn solution_command(name: &str) -> Option<Command> {
     let folder = repository().join("book/own");
     let has_nodejs = Command::new("node").arg("--version").output().is_ok();
     if !has_nodejs || !repository().join("book/node_modules").is_dir() {
-        eddy_harness::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
+        eddy_harness::tools::skip::skipped(
+            "nodes in JavaScript need Node.js and `npm ci --prefix book`",
+        );
         return None;
     }
     let solution = folder.join("solutions").join(name).with_extension("js");

@@ -5,11 +5,11 @@ use std::iter;
 use std::time::Duration;
 
 use broadcast::strategy::Strategy;
+use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Swarm, for_seeds, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
-use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload;
 use glomers::prelude::{Context, Value, json};
 use test_support::controlled_node::ControlledNode;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use eddy_harness::time_limit;
+use eddy_harness::tools::time_limit;
 
 /// `--policy` is an alias of `--strategy`, and `--round-ms` is an alias of `--round`.
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use eddy_harness::ending::Ending;
+use eddy_harness::analysis::ending::Ending;
 use eddy_harness::workload;
 use kafka::strategy::Strategy;
 use serde_json::json;

@@ -4,9 +4,9 @@
 //! `latency_of("send", 0.99)` is the 99th percentile of the `send` latencies. The *realtime lag* of a poll measures how
 //! stale the poll's result is.
 
+use eddy_harness::run::warning::RecoveryStatus;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
-use eddy_harness::warning::RecoveryStatus;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use eddy_harness::time_limit;
+use eddy_harness::tools::time_limit;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 use test_support::controlled_node::ControlledNode;

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::{Event, Latency};
+use eddy_harness::run::warning::RecoveryStatus;
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
-use eddy_harness::warning::RecoveryStatus;
 use raft::Disks;
 use test_support::seeds::has_default_seeds;
 use tokio::time::sleep;

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use eddy_harness::time_limit::TimeLimit;
+use eddy_harness::tools::time_limit::TimeLimit;
 
 /// Runs the binary as a one-node cluster, and sends it `init` followed by the given requests. Returns all replies.
 /// Index 0 holds the reply to `init`.

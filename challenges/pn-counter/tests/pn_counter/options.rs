@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use eddy_harness::time_limit;
+use eddy_harness::tools::time_limit;
 
 #[test]
 fn option_aliases_are_accepted() {

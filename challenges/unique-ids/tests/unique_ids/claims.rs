@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use eddy_harness::warning::WarningKind;
+use eddy_harness::run::warning::WarningKind;
 use eddy_harness::workload;
 use serde_json::Value;
 use test_support::claims::broken_replies::{Cluster, Damage};

@@ -333,7 +333,7 @@ fn write_explanation_snapshots_on_demand() {
             results
                 .diagnosis()
                 .into_iter()
-                .flat_map(eddy_harness::explanation::Explanation::lines),
+                .flat_map(eddy_harness::analysis::explanation::Explanation::lines),
         );
         let name = format!("golden-{}.txt", run.name);
         let file = std::path::Path::new(&directory).join(name);

@@ -4,11 +4,11 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::catch_unwind;
 
-use eddy_harness::ending::Conclusion;
+use eddy_harness::analysis::ending::Conclusion;
+use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::nemesis::count_aimed_crashes;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, Run, Swarm, explain, ms, secs, shrink};
-use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload::{Echo, GSet};
 use glomers::prelude::*;
 use test_support::seeds::seeds;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use eddy_harness::ending::{Conclusion, Ending, Observations};
+use eddy_harness::analysis::ending::{Conclusion, Ending, Observations};
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;

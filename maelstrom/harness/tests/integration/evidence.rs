@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use eddy_harness::explanation::{Explanation, Record};
+use eddy_harness::analysis::explanation::{Explanation, Record};
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::{GCounter, GSet, Workload};

@@ -1,26 +1,8 @@
 //! Tests that no module of the crate imports from a higher layer.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// The modules of each layer, from the lowest layer to the highest.
-const LAYERS: [&str; 9] = [
-    "clock decisions json_error limits names panics progress screen seed skip stacks stderr svg terminal text time_limit",
-    "generator host nemesis net service steering trace",
-    "observer warning",
-    "check metrics store workload",
-    "audits runner",
-    "phases",
-    "breach ending evaluation explanation inquiry maelstrom_run values",
-    "simulation",
-    "lib",
-];
-
-fn layer_of(module: &str) -> Option<usize> {
-    LAYERS
-        .iter()
-        .position(|layer| layer.split(' ').any(|name| name == module))
-}
 
 fn list_directory(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).unwrap();
@@ -40,15 +22,15 @@ fn source_files(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Returns the names that follow `crate::` in `source`, ignoring comments. For example, `crate::{a, b::c}` yields `a`,
+/// Returns the names that follow `prefix` in `source`, ignoring comments. For example, `crate::{a, b::c}` yields `a`,
 /// `b` and `c`.
-fn imported_names(source: &str) -> Vec<String> {
+fn imported_names(source: &str, prefix: &str) -> Vec<String> {
     let code: String = source
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"))
         .collect();
     let is_separator = |c: char| !c.is_alphanumeric() && c != '_';
-    code.split("crate::")
+    code.split(prefix)
         .skip(1)
         .filter_map(|path| match path.strip_prefix('{') {
             Some(list) => list.split(';').next(),
@@ -60,20 +42,15 @@ fn imported_names(source: &str) -> Vec<String> {
         .collect()
 }
 
-#[test]
-fn paths_in_comments_are_not_imports() {
-    let source = "/// [`crate::a`]\nuse crate::b::C;\nuse crate::{d, e};";
-    assert_eq!(imported_names(source), ["b", "d", "e"]);
-}
-
-#[test]
-fn no_module_imports_from_a_higher_layer() {
+/// Panics if a module in `folder`, whose path is `prefix`, imports one of a later layer.
+fn assert_layers(folder: &str, prefix: &str, layers: &[&[&str]]) {
+    let layer_of = |module: &str| layers.iter().position(|layer| layer.contains(&module));
     let mut upward_imports = Vec::new();
-    for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+    for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)) {
         let module = path.file_stem().unwrap().to_str().unwrap();
         for file in source_files(&path) {
             let layer = layer_of(module).unwrap_or_else(|| panic!("{module} is in no layer"));
-            for name in imported_names(&fs::read_to_string(&file).unwrap()) {
+            for name in imported_names(&fs::read_to_string(&file).unwrap(), prefix) {
                 if layer_of(&name) > Some(layer) {
                     upward_imports.push(format!("{} imports {name}", file.display()));
                 }
@@ -81,4 +58,51 @@ fn no_module_imports_from_a_higher_layer() {
         }
     }
     assert!(upward_imports.is_empty(), "{upward_imports:#?}");
+}
+
+#[test]
+fn paths_in_comments_are_not_imports() {
+    let source = "/// [`crate::a`]\nuse crate::b::C;\nuse crate::{d, e};";
+    assert_eq!(imported_names(source, "crate::"), ["b", "d", "e"]);
+}
+
+#[test]
+fn no_folder_imports_from_a_higher_one() {
+    let layers: [&[&str]; 6] = [
+        &["tools"],
+        &["cluster"],
+        &["run"],
+        &["analysis"],
+        &["search"],
+        &["lib"],
+    ];
+    assert_layers("src", "crate::", &layers);
+}
+
+#[test]
+fn phases_drive_the_runner_and_not_the_reverse() {
+    let layers: [&[&str]; 5] = [
+        &["observer", "warning"],
+        &["check", "metrics", "store", "workload"],
+        &["audits", "runner"],
+        &["phases"],
+        &["mod"],
+    ];
+    assert_layers("src/run", "crate::run::", &layers);
+}
+
+/// The shorter paths that `lib.rs` exports for users would hide an import's layer from the tests above.
+#[test]
+fn every_import_names_its_folder() {
+    let mut roots = BTreeSet::new();
+    for file in source_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+        let source = fs::read_to_string(file).unwrap();
+        roots.extend(imported_names(&source, "crate::"));
+    }
+    let folders = ["tools", "cluster", "run", "analysis", "search"];
+    let of_the_checkers = ["chart", "edn", "history"];
+    roots.retain(|root| {
+        !folders.contains(&root.as_str()) && !of_the_checkers.contains(&root.as_str())
+    });
+    assert!(roots.is_empty(), "{roots:?}");
 }

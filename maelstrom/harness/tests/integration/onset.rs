@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use eddy_harness::explanation::Explanation;
+use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::{GCounter, GSet, Kafka, LinKv, TxnListAppend, TxnRwRegister};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use eddy_harness::ending::Ending;
-use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost};
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::{Event, Host, NodeFactory, SimulatedHost};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, WarningKind, secs};
 use eddy_harness::workload::{GSet, TxnRwRegister, UniqueIds};

@@ -9,17 +9,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
+use eddy_harness::analysis::ending::Ending;
 use eddy_harness::check::Verdict;
-use eddy_harness::ending::Ending;
+use eddy_harness::cluster::trace::{RecoveryRecord, Symptom};
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
+use eddy_harness::run::store::RunDirectory;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{
     Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
 };
 use eddy_harness::steering::Schedule;
-use eddy_harness::store::RunDirectory;
-use eddy_harness::trace::{RecoveryRecord, Symptom};
 use eddy_harness::workload;
 use glomers::prelude::*;
 

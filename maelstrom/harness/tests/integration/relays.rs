@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use eddy_harness::ending::Ending;
-use eddy_harness::host::{Event, Host};
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::{Event, Host};
 use eddy_harness::simulation::{Load, Outage, Run, Simulation, WarningKind, secs};
-use eddy_harness::stacks::Dump;
+use eddy_harness::tools::stacks::Dump;
 use eddy_harness::workload::{GSet, Kafka, LinKv, TxnListAppend, TxnRwRegister};
 use serde_json::{Value as Json, json};
 use story_audit::{Record, assert_truthful};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Event, Host};
+use eddy_harness::cluster::host::{Event, Host};
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
 use eddy_harness::steering::Schedule;
 use eddy_harness::workload::Echo;

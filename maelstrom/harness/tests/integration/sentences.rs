@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use eddy_harness::explanation::Explanation;
+use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
 use eddy_harness::workload::{GCounter, Kafka, LinKv, TxnListAppend};
 use glomers::prelude::*;

@@ -3,10 +3,10 @@
 use std::cell::{Cell, RefCell};
 
 use eddy_harness::check::Verdict;
+use eddy_harness::cluster::trace::{MessageTable, NodeState, StateLog};
 use eddy_harness::nemesis::{ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
-use eddy_harness::trace::{MessageTable, NodeState, StateLog};
 use eddy_harness::workload;
 use glomers::prelude::*;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use eddy_harness::explanation::Explanation;
+use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::simulation::{Load, Outage, Run, Simulation, ms, secs, shrink};
 use eddy_harness::workload::GSet;
 use glomers::prelude::*;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
-use eddy_harness::phases::Storm;
+use eddy_harness::run::phases::Storm;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::GSet;
 use glomers::prelude::*;

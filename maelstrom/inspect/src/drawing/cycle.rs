@@ -9,7 +9,7 @@
 //!
 //! Strings such as `"small start"` are lists of CSS classes.
 
-use eddy_harness::explanation::{Tone, Transaction};
+use eddy_harness::analysis::explanation::{Tone, Transaction};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, text_width, wrap};

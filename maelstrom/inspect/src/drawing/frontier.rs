@@ -4,8 +4,8 @@
 //! The chart has one *panel* for each latency statistic, such as the median or the maximum. The panels are
 //! stacked, because similar programs need the full width to stay apart.
 
-use eddy_harness::svg::{Svg, px};
-use eddy_harness::text::rounded;
+use eddy_harness::tools::svg::{Svg, px};
+use eddy_harness::tools::text::rounded;
 
 /// The style sheet. The chart follows the browser's light or dark theme, which may differ from the theme of the
 /// surrounding page. An opaque background keeps the chart legible in that case.

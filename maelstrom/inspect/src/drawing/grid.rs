@@ -1,6 +1,6 @@
 //! Draws a grid that shows one key of a Kafka-style log. Each row is an operation, and each column is an offset.
 
-use eddy_harness::explanation::{Grid, Tone};
+use eddy_harness::analysis::explanation::{Grid, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, text_width, wrap};

@@ -14,7 +14,7 @@ mod placement;
 pub mod space_time;
 mod timeline;
 
-use eddy_harness::explanation::{Explanation, Picture};
+use eddy_harness::analysis::explanation::{Explanation, Picture};
 
 /// The orientation of a picture. Time runs to the right on wide screens, and down on narrow ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

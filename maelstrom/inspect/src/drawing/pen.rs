@@ -1,9 +1,9 @@
 //! Drawing primitives (text, labels and highlighting) for the diagrams that explain an anomaly.
 
-use eddy_harness::explanation::Tone;
+use eddy_harness::analysis::explanation::Tone;
 
 use super::Layout;
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 
 /// A point, in pixels.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

@@ -11,7 +11,7 @@
 
 use std::time::Duration;
 
-use eddy_harness::explanation::{Mark, Shape, Timeline};
+use eddy_harness::analysis::explanation::{Mark, Shape, Timeline};
 
 use super::Layout;
 use super::pen::{Point, text_width, wrap};
@@ -255,7 +255,7 @@ impl<'a> Placement<'a> {
 
 #[cfg(test)]
 mod tests {
-    use eddy_harness::explanation::Tone;
+    use eddy_harness::analysis::explanation::Tone;
 
     use super::*;
 

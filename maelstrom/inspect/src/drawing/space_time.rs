@@ -10,7 +10,7 @@
 
 use std::ops::Range;
 
-use eddy_harness::svg::Svg;
+use eddy_harness::tools::svg::Svg;
 
 /// The corner radius of rectangles, in pixels.
 const CORNER_RADIUS: f64 = 4.0;

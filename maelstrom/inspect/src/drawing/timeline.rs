@@ -6,7 +6,7 @@
 //! Time runs to the right in the wide layout, and downward in the narrow layout. Positions are therefore given as
 //! `along` (parallel to the time axis) and `across` (perpendicular to it).
 
-use eddy_harness::explanation::{Mark, Shape, Timeline, Tone};
+use eddy_harness::analysis::explanation::{Mark, Shape, Timeline, Tone};
 
 use super::Layout;
 use super::pen::{self, Pen, Point, text_width};

@@ -9,10 +9,10 @@ use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
 use eddy_checkers::history::{History, Kind, Operation};
-use eddy_harness::explanation::value_in_words;
+use eddy_harness::analysis::explanation::value_in_words;
+use eddy_harness::cluster::trace::MessageRow;
 use eddy_harness::net::Fate;
-use eddy_harness::text::shortened;
-use eddy_harness::trace::MessageRow;
+use eddy_harness::tools::text::shortened;
 use eddy_harness::workload::Decoder;
 
 /// The maximum length, in characters, of the text that shows an operation's value.

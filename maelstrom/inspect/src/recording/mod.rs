@@ -18,14 +18,14 @@ use serde_json::{Value as Json, json};
 
 use eddy_checkers::check::Finding;
 use eddy_checkers::history::{History, Operation};
-use eddy_harness::explanation::{Event, Explanation};
-use eddy_harness::simulation::Run;
-use eddy_harness::text::floor_char_boundary;
-use eddy_harness::trace::{
+use eddy_harness::analysis::explanation::{Event, Explanation};
+use eddy_harness::analysis::values::ValueFields;
+use eddy_harness::cluster::trace::{
     FaultInterval, Log, LogLine, MessageRow, MessageTable, StateLog, StateReport, fault_intervals,
     role,
 };
-use eddy_harness::values::ValueFields;
+use eddy_harness::simulation::Run;
+use eddy_harness::tools::text::floor_char_boundary;
 use eddy_harness::workload::{DataModel, Decoder};
 
 use columns::{MessageColumns, fate_names};

@@ -20,8 +20,8 @@ use foldhash::HashMap;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
-use eddy_harness::values::is_reply;
+use eddy_harness::analysis::values::is_reply;
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_harness::workload::Decoder;
 
 pub use advice::{Advice, advise};

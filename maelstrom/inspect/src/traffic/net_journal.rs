@@ -4,9 +4,9 @@ use std::path::Path;
 
 use anyhow::Result;
 use eddy_checkers::history::History;
-use eddy_harness::maelstrom_run::read_messages;
-use eddy_harness::store;
-use eddy_harness::trace::MessageTable;
+use eddy_harness::analysis::maelstrom_run::read_messages;
+use eddy_harness::cluster::trace::MessageTable;
+use eddy_harness::run::store;
 
 /// The name of the journal's directory within a run's directory.
 pub const NET_JOURNAL: &str = store::NET_JOURNAL;

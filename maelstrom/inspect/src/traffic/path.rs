@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use eddy_harness::check::set_full::Connectivity;
-use eddy_harness::trace::MessageTable;
+use eddy_harness::cluster::trace::MessageTable;
 use serde::Serialize;
 
 use super::spread::Receipts;

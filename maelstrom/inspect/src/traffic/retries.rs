@@ -1,7 +1,7 @@
 //! Finds retries. A message is a *retry* if it has the same sender, receiver and content as an earlier request that is
 //! still unanswered, and no second client can have caused it.
 
-use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde_json::{Map, Value as Json};
 
 use super::{Message, body_fields, service_name};

@@ -7,7 +7,7 @@ use std::collections::hash_map::Entry;
 use super::path::{CutOff, Path, PathHints, slowest_path};
 use super::values::TracedValues;
 use super::{Message, is_dropped, node_endpoints};
-use eddy_harness::trace::{MessageRow, MessageTable};
+use eddy_harness::cluster::trace::{MessageRow, MessageTable};
 use eddy_harness::workload::{DataModel, Decoder};
 
 /// The reason why values cannot be traced through the messages.

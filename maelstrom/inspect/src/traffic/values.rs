@@ -10,8 +10,8 @@ use foldhash::HashMap;
 
 use super::Message;
 use super::spread::Untraceable;
-use eddy_harness::trace::MessageTable;
-use eddy_harness::values::{Sightings, ValueFields};
+use eddy_harness::analysis::values::{Sightings, ValueFields};
+use eddy_harness::cluster::trace::MessageTable;
 use eddy_harness::workload::Decoder;
 
 /// The minimum fraction of sightings that must be explained. A lower fraction indicates that the nodes also send values

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_harness::trace::MessageTable;
+use eddy_harness::cluster::trace::MessageTable;
 use serde_json::{Map, Value as Json};
 
 use super::{Message, names_a_reply, service_name};

@@ -1,6 +1,6 @@
 //! Resolves the input of `eddy analyze`, which is either a stored run or a history file.
 
-use eddy_harness::store::{INTERRUPTED_REASON, RunDirectory, RunRecord, RunState};
+use eddy_harness::run::store::{INTERRUPTED_REASON, RunDirectory, RunRecord, RunState};
 use std::path::{Path, PathBuf};
 
 use super::AnalyzeOptions;

@@ -25,13 +25,13 @@ use crate::run::{ConsoleSummary, LastLine};
 use crate::spec::{Output, SuiteTag};
 use crate::stored::{Analysis, Disagreement};
 use crate::workload::Decoder;
-use eddy_harness::evaluation::RunWriter;
-use eddy_harness::stacks::Stacks;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{
+use eddy_harness::analysis::evaluation::RunWriter;
+use eddy_harness::run::store::{
     LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunDirectory, RunSummary, STACKS_FILE, STATES_FILE,
     warnings_for_failed_writes,
 };
+use eddy_harness::tools::stacks::Stacks;
+use eddy_harness::tools::stderr::eprint_line;
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {

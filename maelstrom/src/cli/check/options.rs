@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use eddy_checkers::check::txn;
 use eddy_checkers::edn::{self, Value};
-use eddy_harness::names::{nearest, similar};
+use eddy_harness::tools::names::{nearest, similar};
 use eddy_judge::check::models::{self, MODELS, NamedModel, Options};
 
 use super::format::{FORMAT_HEADING, FormatOptions};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use eddy_checkers::check::Verdict;
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 use eddy_judge::check::models::NamedModel;
 use serde_json::{Value as Json, json};
 

@@ -15,7 +15,7 @@ use anyhow::{Context, Result};
 use eddy_checkers::check::{Finding, Verdict, findings};
 use eddy_checkers::edn::Value;
 use eddy_checkers::history::Transcript;
-use eddy_harness::text::list;
+use eddy_harness::tools::text::list;
 use eddy_judge::check::models;
 use serde_json::{Value as Json, json};
 

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::run::store::RunDirectory;
+use eddy_harness::tools::stderr::eprint_line;
 
 use crate::cli::{run_argument, usage_error};
 use crate::report::{BuildComparison, NamedRun, find_run_by_name, similar_runs};

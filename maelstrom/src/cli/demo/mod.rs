@@ -13,7 +13,7 @@ use crate::check::Verdict;
 use crate::run::{FinishedRun, perform_run};
 use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity, own_program_name};
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 /// The test options for both the broken and the fixed node. The bug affects nearly every broadcast value, so a test of
 /// a few seconds is enough to reveal it.

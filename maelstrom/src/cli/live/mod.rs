@@ -22,8 +22,8 @@ use crate::spec::{
     ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, has_option, own_program_name,
 };
 use crate::workload::DataModel;
-use eddy_harness::phases::RecordedPrefix;
-use eddy_harness::store::RunDirectory;
+use eddy_harness::run::phases::RecordedPrefix;
+use eddy_harness::run::store::RunDirectory;
 
 /// The text that `eddy live --help` prints after the options.
 pub(super) const EXAMPLES: &str = "\

@@ -9,7 +9,7 @@ use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, RunPlan, TestSpec};
-use eddy_harness::host::Interrupts;
+use eddy_harness::cluster::host::Interrupts;
 use eddy_supervised_host::SupervisedHost;
 
 /// JavaScript's `Number.MAX_SAFE_INTEGER`.

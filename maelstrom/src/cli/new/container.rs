@@ -2,8 +2,8 @@
 
 use std::env;
 
-use eddy_harness::host::go_arch;
-use eddy_harness::text::shell_quote;
+use eddy_harness::cluster::host::go_arch;
+use eddy_harness::tools::text::shell_quote;
 
 use super::{CPP_BUILD_COMMAND, GO_BUILD_COMMAND, JAVA_BUILD_COMMAND, Language, Starter};
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
-use eddy_harness::text::shell_quote;
+use eddy_harness::tools::text::shell_quote;
 
 use super::console::print;
 use super::usage_error;

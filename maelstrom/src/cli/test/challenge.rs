@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
 use super::{SHRINK_NEEDS_SIMULATION, TestCommand};

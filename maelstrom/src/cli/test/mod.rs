@@ -9,7 +9,7 @@ use std::ffi::OsString;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::usage_error;
 use crate::Workbench;

@@ -7,10 +7,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{
+use eddy_harness::cluster::host::{
     CancelReason, Cancellation, Interrupted, Interrupts, Snapshot, file_stamp,
 };
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;

@@ -2,8 +2,8 @@
 //! values as in Maelstrom.
 
 use anyhow::{Result, bail};
-use eddy_harness::host::Interrupts;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::cluster::host::Interrupts;
+use eddy_harness::tools::stderr::eprint_line;
 use eddy_supervised_host::SupervisedHost;
 use jiff::ZonedDateTime;
 

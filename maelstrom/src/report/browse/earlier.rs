@@ -6,8 +6,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_harness::store::{MESSAGES_FILE, RunDirectory};
-use eddy_harness::trace::fault_intervals;
+use eddy_harness::cluster::trace::fault_intervals;
+use eddy_harness::run::store::{MESSAGES_FILE, RunDirectory};
 use eddy_inspect::recording::Recording;
 
 use crate::report::links::Links;

@@ -1,7 +1,7 @@
 //! Renders the web page that lists the stored runs.
 
-use eddy_harness::store::RunRecord;
-use eddy_harness::text::rounded;
+use eddy_harness::run::store::RunRecord;
+use eddy_harness::tools::text::rounded;
 use maud::{Markup, html};
 
 use super::run::ListedRun;

@@ -14,7 +14,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use eddy_harness::store::MAELSTROM_STORE;
+use eddy_harness::run::store::MAELSTROM_STORE;
 use maud::{Markup, html};
 
 use self::run::RunCache;

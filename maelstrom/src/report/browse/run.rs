@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 use jiff::civil::DateTime;
 
-use eddy_harness::store::{MAELSTROM_STORE, RunDirectory};
+use eddy_harness::run::store::{MAELSTROM_STORE, RunDirectory};
 
 use crate::stored::{StoredRun, description_without_seed, find_runs, is_run};
 

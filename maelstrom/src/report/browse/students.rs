@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 use maud::{Markup, html};
 
 use super::run::ListedRun;
@@ -289,8 +289,8 @@ mod tests {
     use crate::history::History;
     use crate::results::{Metrics, RunResult};
     use crate::stored::StoredRun;
-    use eddy_harness::store::RunRecord;
-    use eddy_harness::warning::{Warning, WarningKind};
+    use eddy_harness::run::store::RunRecord;
+    use eddy_harness::run::warning::{Warning, WarningKind};
 
     fn record(label: &str, node_count: usize) -> RunRecord {
         RunRecord {

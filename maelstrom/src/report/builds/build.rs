@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::RunRecord;
+use eddy_harness::run::store::RunRecord;
 
 use crate::results::{Bench, MachineLoad, Metric, NEVER, format_metric_or_dash, low_rate};
 use crate::session::Files;

@@ -16,7 +16,7 @@ mod wording;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::RunRecord;
+use eddy_harness::run::store::RunRecord;
 
 use self::build::{Build, conditions_of};
 use self::contrast::Contrast;

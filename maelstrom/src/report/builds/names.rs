@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::{RunDirectory, RunRecord};
+use eddy_harness::run::store::{RunDirectory, RunRecord};
 
 use super::build::{Build, last_word, program_of};
 use crate::stored::{find_runs, finished_runs};

@@ -1,7 +1,7 @@
 //! Plots every run of the compared builds beside Fly.io's limits and our solutions, with one strip plot per metric.
 //! Horizontal positions are percentages, so a plot fits any screen without scaling its text.
 
-use eddy_harness::text::capitalized;
+use eddy_harness::tools::text::capitalized;
 use maud::{Markup, html};
 
 use super::BuildComparison;

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::slice;
 
-use eddy_harness::store::{RunDirectory, RunRecord};
-use eddy_harness::text::list;
+use eddy_harness::run::store::{RunDirectory, RunRecord};
+use eddy_harness::tools::text::list;
 
 use super::build::{Build, last_word, options_of, program_of};
 use crate::stored::{

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use eddy_harness::text::{capitalized, counted, list, rounded};
+use eddy_harness::tools::text::{capitalized, counted, list, rounded};
 
 use super::build::Build;
 use super::contrast::{Change, Contrast, Doubt, Trend, is_latency, ratio};

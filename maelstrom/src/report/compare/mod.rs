@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::store::{RunDirectory, RunRecord};
-use eddy_harness::text::{rounded, shortened};
+use eddy_harness::run::store::{RunDirectory, RunRecord};
+use eddy_harness::tools::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 

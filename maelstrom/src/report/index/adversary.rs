@@ -1,7 +1,7 @@
 //! Renders the adversary section of a run's HTML report. The *adversary* is a fault injector that observes the run and
 //! attacks the most important node, such as the leader. Each action of the adversary is called a *move*.
 
-use eddy_harness::trace::adversary_moves;
+use eddy_harness::cluster::trace::adversary_moves;
 use maud::{Markup, html};
 
 use crate::history::History;

@@ -1,9 +1,9 @@
 //! Renders the top of a run's index page: which tests the run belongs to, whether they are solved, and the metrics that
 //! decide this.
 
-use eddy_harness::ending::Ending;
-use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};
-use eddy_harness::text::capitalized;
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::run::store::{NET_JOURNAL, RunDirectory, RunSummary};
+use eddy_harness::tools::text::capitalized;
 use maud::{Markup, html};
 
 use crate::check::Results;

@@ -5,14 +5,14 @@ mod adversary;
 mod answer;
 mod unsuccessful;
 
-use eddy_harness::ending::{Conclusion, Ending};
-use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{
+use eddy_harness::analysis::ending::{Conclusion, Ending};
+use eddy_harness::analysis::explanation::Explanation;
+use eddy_harness::cluster::trace::latencies as latency_chart;
+use eddy_harness::run::store::{
     LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, connected_latency, stable_latency,
     value_at,
 };
-use eddy_harness::text::rounded;
-use eddy_harness::trace::latencies as latency_chart;
+use eddy_harness::tools::text::rounded;
 use maud::{Markup, PreEscaped, html};
 
 use self::answer::Answer;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::text::shortened;
+use eddy_harness::tools::text::shortened;
 use maud::{Markup, html};
 
 use crate::edn::Value;

@@ -8,10 +8,10 @@ mod scale;
 
 use std::time::Duration;
 
-use eddy_harness::trace::{self, FaultInterval};
+use eddy_harness::cluster::trace::{self, FaultInterval};
 pub(super) use scale::Scale;
 
-use eddy_harness::svg::{Svg, px};
+use eddy_harness::tools::svg::{Svg, px};
 
 /// The style sheet for plots, whether they are standalone files or embedded in a page.
 const STYLE: &str = include_str!("../assets/plot.css");

@@ -16,5 +16,5 @@ pub use real_time::shrink_real_time;
 pub use simulated::{find_smallest_run, shrink_simulated};
 
 fn print_progress(text: &str) {
-    eddy_harness::stderr::eprint_line(format_args!("shrinking: {text}"));
+    eddy_harness::tools::stderr::eprint_line(format_args!("shrinking: {text}"));
 }

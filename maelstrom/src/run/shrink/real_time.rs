@@ -25,8 +25,8 @@ use crate::seed::Seed;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, TestSpec, Verbosity};
-use eddy_harness::host::Cancellation;
-use eddy_harness::text::counted;
+use eddy_harness::cluster::host::Cancellation;
+use eddy_harness::tools::text::counted;
 
 /// The maximum number of runs per candidate.
 const TRIALS: u64 = 3;

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use anyhow::{Error, Result};
-use eddy_harness::progress;
+use eddy_harness::tools::progress;
 
 use super::print_progress;
 use crate::exit::usage_error;
@@ -18,9 +18,9 @@ use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use crate::spec::{Reporting, RunPlan, TestSpec, Verbosity, command_line, with_flag};
-use eddy_harness::host::{Interrupted, Interrupts};
-use eddy_harness::text::counted;
-use eddy_harness::trace::fault_intervals;
+use eddy_harness::cluster::host::{Interrupted, Interrupts};
+use eddy_harness::cluster::trace::fault_intervals;
+use eddy_harness::tools::text::counted;
 
 /// Shrinks the failing run that `seed` produces, then stores and prints the smallest run found. Returns `false` if the
 /// search found no smaller run or was interrupted.

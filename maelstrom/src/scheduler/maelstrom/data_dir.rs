@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use eddy_harness::store::RunDirectory;
+use eddy_harness::run::store::RunDirectory;
 use tempfile::TempDir;
 
 use crate::spec::TestConfig;

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use anyhow::Result;
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::Maelstrom;
 

@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use eddy_harness::host::{Cancellation, is_executable};
-use eddy_harness::text::list;
+use eddy_harness::cluster::host::{Cancellation, is_executable};
+use eddy_harness::tools::text::list;
 
 use super::launcher::{self, is_jar};
 use super::process::run_to_completion;

@@ -7,8 +7,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
-use eddy_harness::host::is_executable;
-use eddy_harness::text::list;
+use eddy_harness::cluster::host::is_executable;
+use eddy_harness::tools::text::list;
 
 use super::INSTALL_ADVICE;
 use crate::spec::shell_quote;

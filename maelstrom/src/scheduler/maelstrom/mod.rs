@@ -32,13 +32,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Error, Result, bail};
-use eddy_harness::ending::Ending;
-use eddy_harness::host::Interrupted;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{
+use eddy_harness::analysis::ending::Ending;
+use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::run::store::{
     INTERRUPTED_REASON, MAELSTROM_STORE, MaelstromFailure, RunDirectory, RunState, create_in_store,
     warnings_for_failed_writes,
 };
+use eddy_harness::tools::stderr::eprint_line;
 
 use crate::history::History;
 use crate::report::write_maelstrom_report;

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::{Cancellation, Interrupted, Interrupts, spawn};
+use eddy_harness::cluster::host::{Cancellation, Interrupted, Interrupts, spawn};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 /// How often to check for a cancellation while Maelstrom runs.

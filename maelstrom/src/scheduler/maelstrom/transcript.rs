@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Output};
 
 use anyhow::{Context, Error, Result, anyhow};
-use eddy_harness::store::{MaelstromFailure, RunDirectory};
+use eddy_harness::run::store::{MaelstromFailure, RunDirectory};
 use walkdir::WalkDir;
 
 use crate::run::housekeeping;

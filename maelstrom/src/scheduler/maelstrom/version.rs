@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::tools::stderr::eprint_line;
 
 use super::Maelstrom;
 use crate::spec::TestConfig;

@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use eddy_harness::host::TimerScale;
-pub use eddy_harness::text::shell_quote;
+use eddy_harness::cluster::host::TimerScale;
+pub use eddy_harness::tools::text::shell_quote;
 
 use super::config::DEFAULT_NEMESIS_INTERVAL;
 use super::node_names::DEFAULT_NODE_COUNT;

@@ -14,7 +14,7 @@ mod rows;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 
 use super::challenge::build_error;
 use super::warnings::warning_lines;

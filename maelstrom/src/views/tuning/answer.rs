@@ -1,6 +1,6 @@
 //! Words the answer of `eddy tune`, and chooses the lesson and the command that follow it.
 
-use eddy_harness::text::{list, rounded};
+use eddy_harness::tools::text::{list, rounded};
 
 use super::TuningReport;
 use crate::results::{Bench, Metric, format_metric_value, section_for};

@@ -8,7 +8,7 @@ mod tests;
 
 use std::path::Path;
 
-use eddy_harness::text::{counted, shortened};
+use eddy_harness::tools::text::{counted, shortened};
 use serde_json::{Value as Json, json};
 
 use super::describe_conditions;

@@ -28,7 +28,7 @@ use eddy_supervisor::{Error, Guest, Supervisor};
 /// Reports that the current test is skipped. The report goes to stderr, and to a file from which `make ci` prints a
 /// summary.
 ///
-/// This is a copy of `eddy_bench::skip`. Calling the original would require `eddy_bench`, which depends on this crate
+/// This is a copy of `eddy_bench::tools::skip`. Calling the original would require `eddy_bench`, which depends on this crate
 /// and takes far longer to compile.
 fn report_skip(reason: &str) {
     let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());

@@ -165,7 +165,7 @@ fn node_with_a_goroutine_per_line_survives_restarts_whatever_its_init_waits_for(
         .current_dir(&dir)
         .status();
     let Ok(status) = build else {
-        return eddy_harness::skip::skipped("go");
+        return eddy_harness::tools::skip::skipped("go");
     };
     assert!(status.success());
     run_eddy(&dir, "test 4 --bin counter --crashes 1 --seeds 4", 0);

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use eddy_harness::skip::skipped;
+use eddy_harness::tools::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;

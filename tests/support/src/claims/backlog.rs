@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost};
+use eddy_harness::cluster::host::{Event, Host, NodeFactory, SimulatedHost};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};

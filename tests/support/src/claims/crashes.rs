@@ -1,6 +1,6 @@
 //! Checks each number in the table of crashes in `challenges/README.md` with the search of `eddy test --crashes`.
 
-use eddy_harness::ending::Conclusion;
+use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, Run, Swarm};
 

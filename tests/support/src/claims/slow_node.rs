@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost, StderrLine};
+use eddy_harness::cluster::host::{Event, Host, NodeFactory, SimulatedHost, StderrLine};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::ms;
 use rand::RngExt;

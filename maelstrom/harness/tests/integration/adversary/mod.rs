@@ -5,6 +5,7 @@ mod raft;
 
 use std::collections::BTreeSet;
 
+use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::edn::Value;
 use eddy_harness::history::{Kind, Operation};
 use eddy_harness::nemesis::{Adversary, Fault};
@@ -13,7 +14,6 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{
     FaultKind, Load, Run, Simulation, Swarm, explain, for_seeds, secs, shrink,
 };
-use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload::{GCounter, LinKv};
 use glomers::Context;
 use test_support::seeds::{has_default_seeds, seeds};

@@ -5,7 +5,7 @@ mod calibration;
 use std::time::Duration;
 
 use broadcast::{Broadcast, Windows};
-use eddy_harness::host::{NodeFactory, SimulatedHost};
+use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::contrast::Trend;

@@ -11,9 +11,9 @@ mod trade_off;
 
 use std::path::Path;
 
-use eddy_harness::screen::wrap;
-use eddy_harness::text::{counted, list};
-use eddy_harness::warning::WarningKind;
+use eddy_harness::run::warning::WarningKind;
+use eddy_harness::tools::screen::wrap;
+use eddy_harness::tools::text::{counted, list};
 
 use super::{featured_suite_index, latency_legend, run_count, traffic_command};
 use crate::results::{Bench, Metric, RunResult, SuiteResult, SuiteStatus};

@@ -1,6 +1,6 @@
 //! The table that has the results of one program's two solutions side by side.
 
-use eddy_harness::text::counted;
+use eddy_harness::tools::text::counted;
 
 use super::{Row, SuiteStatus, format_percent, shows_workload_metrics, solution_name};
 use crate::results::{Latencies, Metric, SuiteResult, format_bound};

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Event, Host, SimulatedHost};
+use eddy_harness::cluster::host::{Event, Host, SimulatedHost};
 use serde_json::{Value, json};
 
 /// The fields whose value may have any type.

@@ -6,9 +6,9 @@ mod damage;
 use std::cell::Cell;
 use std::rc::Rc;
 
-use eddy_harness::ending::Conclusion;
-use eddy_harness::host::{Hang, NodeFactory, SimulatedHost};
-use eddy_harness::phases::Plan;
+use eddy_harness::analysis::ending::Conclusion;
+use eddy_harness::cluster::host::{Hang, NodeFactory, SimulatedHost};
+use eddy_harness::run::phases::Plan;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, secs};
 use eddy_harness::workload::Settings;

@@ -1,0 +1,348 @@
+//! Derives what an exchange is about: the items that the headline cites, their keys and nodes, and
+//! their period.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use serde_json::{Value as Json, json};
+
+use super::activity::{Activity, Item, Moment};
+use super::citations::{
+    cited_items, headline, key_in, nodes_in, operations_in, times_in, unanswered_requests_in_breach,
+};
+use crate::analysis::explanation::Picture;
+use crate::analysis::explanation::onset::Service;
+use crate::analysis::explanation::phrases::Subject;
+use crate::analysis::explanation::records::{Row, to_history_time};
+use crate::cluster::trace::EndpointRole;
+use crate::edn::Value;
+use crate::run::warning::Warning;
+use crate::run::workload::{Effect, normalize};
+use crate::tools::text::{list, list_nodes};
+
+/// What went wrong.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Topic {
+    /// One value, of a set or of a key.
+    Value,
+    /// The values of some keys.
+    Keys,
+    /// The whole state of the nodes, such as a counter.
+    State,
+    /// This request of a client, which was not served.
+    Request(Row),
+}
+
+/// The subject of an exchange, with its place in the record.
+pub(super) struct Scope<'a> {
+    pub activity: &'a Activity<'a>,
+    pub subject: Subject,
+    pub topic: Topic,
+    /// The items that always appear.
+    pub anchors: BTreeSet<Item>,
+    /// The clients' requests among them, in order.
+    pub requests: Vec<Row>,
+    pub nodes: BTreeSet<usize>,
+    /// The time from when the subject was last right until it was wrong.
+    pub period: RangeInclusive<Moment>,
+    /// The times that the headline states or compares, as they are written there.
+    pub named_times: BTreeSet<String>,
+    /// The history indices by which the headline names operations.
+    pub named_operations: Vec<usize>,
+}
+
+impl<'a> Scope<'a> {
+    /// Returns `None` if the failure cites no message.
+    pub fn of(activity: &'a Activity<'a>, warnings: &[Warning]) -> Option<Scope<'a>> {
+        let headline = headline(activity, warnings);
+        let named_operations = operations_in(&headline);
+        let mut anchors = cited_items(activity, warnings, &named_operations);
+        anchors.extend(
+            unanswered_requests_in_breach(activity)
+                .into_iter()
+                .map(Item::Message),
+        );
+        let mut requests = client_requests(activity, &anchors);
+
+        let subject = find_subject(activity, &requests, &headline);
+        let topic = find_topic(activity, &requests, &subject);
+        if let [request] = requests[..]
+            && messages_among(&anchors).next() == Some(Item::Message(request))
+            && let Some(earlier) = last_right(activity, request, topic, &subject)
+        {
+            anchors.insert(Item::Message(earlier));
+            requests.insert(0, earlier);
+        }
+
+        for node in nodes_in(activity, &headline) {
+            anchors.extend(missing_witness(activity, &anchors, &subject, node));
+        }
+
+        let from = messages_among(&anchors)
+            .map(|item| activity.start(item))
+            .min()?;
+        let to = messages_among(&anchors)
+            .map(|item| activity.end(item))
+            .max()?;
+        let sentences = activity.story.iter().map(|event| &event.text);
+        let mut scope = Scope {
+            activity,
+            nodes: nodes(activity, &anchors, &subject),
+            subject,
+            topic,
+            anchors,
+            requests,
+            period: from..=to,
+            named_times: sentences
+                .chain([&headline])
+                .flat_map(|text| times_in(text))
+                .collect(),
+            named_operations,
+        };
+        scope.add_faults();
+        Some(scope)
+    }
+
+    /// Adds the faults that hit the nodes. A request may fail
+    /// because of any node.
+    fn add_faults(&mut self) {
+        let activity = self.activity;
+        let records = activity.records;
+        let nodes = match self.topic {
+            Topic::Request(_) => records.results.settings().nodes.clone(),
+            _ => self.node_names(),
+        };
+        let mut places = Vec::new();
+        let closings = self.requests.iter().map(|&row| activity.closing(row));
+        let starts = messages_among(&self.anchors).map(|item| activity.start(item));
+        for moment in starts.chain(closings).chain([*self.period.end()]) {
+            let time = to_history_time(moment.at_us);
+            places.extend(nodes.iter().map(|node| (node.as_str(), time)));
+        }
+        let mut hits = records.faults_that_hit(&places);
+        // Beside a fault that is blamed, only a kill is worth a line. The others are counted.
+        let cites_fault = self
+            .anchors
+            .iter()
+            .any(|item| matches!(item, Item::Fault(_)));
+        if cites_fault && records.results.cause_name().is_some() {
+            hits.retain(|fault| fault.name == "kill");
+        }
+        for fault in hits {
+            self.anchors.extend(activity.fault_item(fault));
+        }
+    }
+
+    /// Returns the names of the nodes, in display order.
+    pub fn node_names(&self) -> Vec<String> {
+        let table = self.activity.records.table;
+        table
+            .order()
+            .into_iter()
+            .filter(|endpoint| self.nodes.contains(endpoint))
+            .map(|node| table.endpoints[node].clone())
+            .collect()
+    }
+
+    /// Returns the line above the exchange.
+    pub fn heading(&self) -> String {
+        let keys: Vec<String> = self.subject.keys().iter().map(Value::to_prose).collect();
+        let topic = if matches!(self.topic, Topic::Request(_)) {
+            String::new()
+        } else if !keys.is_empty() {
+            let noun = if keys.len() == 1 { "key" } else { "keys" };
+            format!(" about {noun} {}", list(keys))
+        } else if let Some(value) = &self.subject.member {
+            format!(" about value {}", value.to_prose())
+        } else {
+            String::new()
+        };
+        let nodes = list_nodes(&self.node_names());
+        format!("The exchange{topic} on {nodes} (← is the reply):")
+    }
+
+    /// Returns the entry `subject` of `results.json`.
+    pub fn to_json(&self) -> Json {
+        let keys: Vec<Json> = self
+            .subject
+            .keys()
+            .iter()
+            .map(Value::to_plain_json)
+            .collect();
+        let link = self.subject.link.as_ref();
+        json!({
+            "keys": keys,
+            "value": self.subject.member.as_ref().map(Value::to_plain_json),
+            "nodes": self.node_names(),
+            "link": link.map(|link| json!({ "from": link.from, "to": link.to })),
+            "from-ms": self.period.start().at_us as f64 / 1e3,
+            "to-ms": self.period.end().at_us as f64 / 1e3,
+        })
+    }
+}
+
+/// Returns the subject of the diagnosis. If that has neither a key nor a value, derives them from
+/// the headline, or else from the cited `requests`.
+fn find_subject(activity: &Activity<'_>, requests: &[Row], headline: &str) -> Subject {
+    let mut subject = activity.records.results.subject.clone();
+    if subject.key.is_none() && subject.member.is_none() {
+        let is_cycle = activity
+            .records
+            .results
+            .diagnosis()
+            .is_some_and(|story| matches!(story.picture, Picture::Cycle(_)));
+        let mut keys = match key_in(activity, headline) {
+            Some(key) if !is_cycle => BTreeSet::from([key]).into_iter(),
+            _ => shared_keys(activity, requests).into_iter(),
+        };
+        subject.key = keys.next();
+        subject.other_keys = keys.collect();
+        if operations_in(headline).len() > 1 && subject.other_keys.is_empty() {
+            subject.member = written_value(activity, requests, &subject);
+        }
+    }
+    subject
+}
+
+fn find_topic(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> Topic {
+    if subject.member.is_some() {
+        Topic::Value
+    } else if let Some(&row) = requests.last()
+        && activity.records.service(activity.message(row)) >= Service::Refused
+    {
+        Topic::Request(row)
+    } else if subject.key.is_some() {
+        Topic::Keys
+    } else {
+        Topic::State
+    }
+}
+
+fn messages_among(items: &BTreeSet<Item>) -> impl Iterator<Item = Item> {
+    items.iter().copied().filter(|item| item.row().is_some())
+}
+
+fn client_requests(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Vec<Row> {
+    items
+        .iter()
+        .filter_map(|item| item.row())
+        .filter(|&row| activity.is_from_client(row))
+        .collect()
+}
+
+/// Returns the keys that several requests have, or all keys of a single request.
+fn shared_keys(activity: &Activity<'_>, requests: &[Row]) -> BTreeSet<Value> {
+    let mut seen = BTreeSet::new();
+    let mut shared = Vec::new();
+    for key in requests.iter().flat_map(|&row| activity.keys_of(row)) {
+        let is_repeated = !seen.insert(key.clone());
+        if is_repeated || requests.len() == 1 {
+            shared.push(key);
+        }
+    }
+    BTreeSet::from_iter(shared)
+}
+
+/// Returns the value that the requests wrote to the subject's key, if they wrote only one.
+fn written_value(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> Option<Value> {
+    let key = subject.key.as_ref()?;
+    let mut values = Vec::new();
+    for operation in requests.iter().filter_map(|&row| activity.operation(row)) {
+        let writes = activity.records.workload.writes(&operation);
+        values.extend(
+            writes
+                .filter(|write| *normalize(write.key) == *key)
+                .map(|write| write.value.clone()),
+        );
+    }
+    let [value] = values.try_into().ok()?;
+    Some(value)
+}
+
+/// Returns the request with which the subject was last right, before the only cited one: the last
+/// write of its key, or else the last request that its node served.
+fn last_right(
+    activity: &Activity<'_>,
+    request: Row,
+    topic: Topic,
+    subject: &Subject,
+) -> Option<Row> {
+    let records = activity.records;
+    let keys = subject.keys();
+    let arrival = activity.start(Item::Message(request));
+    let concerns_subject = |row: Row| match topic {
+        Topic::Value => false,
+        Topic::Keys => activity.has_any_key(row, &keys) && activity.is_update(row),
+        Topic::State | Topic::Request(_) => {
+            activity.message(row).dest == activity.message(request).dest
+        }
+    };
+    (0..request).rev().find(|&row| {
+        let message = activity.message(row);
+        activity.is_from_client(row)
+            && message.operation.is_some()
+            && message.answer.is_some()
+            && activity.end(Item::Message(row)) < arrival
+            && concerns_subject(row)
+            && records.service(message) == Service::Served
+    })
+}
+
+/// If no anchor shows `node`, returns a message to it that has the subject's value or key. Without
+/// either, a message of a cited type will do. Prefers the first one after the anchors.
+fn missing_witness(
+    activity: &Activity<'_>,
+    anchors: &BTreeSet<Item>,
+    subject: &Subject,
+    node: usize,
+) -> Option<Item> {
+    let cited = || anchors.iter().filter_map(|item| item.row());
+    if nodes_of_messages(activity, anchors).contains(&node) {
+        return None;
+    }
+    let concerns_subject = |row: Row| match (&subject.key, &subject.member) {
+        (Some(_), _) => activity.has_any_key(row, &subject.keys()),
+        (None, Some(value)) => activity.has_value(row, Effect::NO_KEY, value),
+        (None, None) => {
+            cited().any(|other| activity.message(other).kind == activity.message(row).kind)
+        }
+    };
+    let end = activity.records.table.rows.len();
+    let last = cited().max().unwrap_or(end);
+    (last..end)
+        .chain((0..last).rev())
+        .filter(|&row| activity.message(row).dest == node)
+        .find(|&row| activity.with_reply(row).any(concerns_subject))
+        .map(|row| activity.item(row))
+}
+
+/// Returns the nodes of the cited messages, of their replies and of the blamed link.
+fn nodes(activity: &Activity<'_>, anchors: &BTreeSet<Item>, subject: &Subject) -> BTreeSet<usize> {
+    let mut nodes = nodes_of_messages(activity, anchors);
+    // An event's place is the node that served a forwarded request.
+    let places = activity
+        .story
+        .iter()
+        .filter(|event| event.operation().is_some())
+        .map(|event| &event.place);
+    let link_ends = subject
+        .link
+        .iter()
+        .flat_map(|link| link.from.iter().chain([&link.to]));
+    nodes.extend(
+        places
+            .chain(link_ends)
+            .filter_map(|name| activity.records.endpoint_index(name)),
+    );
+    nodes
+}
+
+fn nodes_of_messages(activity: &Activity<'_>, items: &BTreeSet<Item>) -> BTreeSet<usize> {
+    items
+        .iter()
+        .filter_map(|item| item.row())
+        .flat_map(|row| activity.with_reply(row))
+        .flat_map(|row| [activity.message(row).src, activity.message(row).dest])
+        .filter(|&end| activity.role(end) == EndpointRole::Node)
+        .collect()
+}

@@ -1,0 +1,9 @@
+//! The analysis of a recorded run: how it ended, and why. Start with [`evaluation`].
+
+pub(crate) mod breach;
+pub mod ending;
+pub mod evaluation;
+pub mod explanation;
+pub mod inquiry;
+pub mod maelstrom_run;
+pub mod values;

@@ -1,0 +1,34 @@
+//! Measures the connected latency of a workload whose checker does not: a counter, logs or registers.
+
+#[cfg(test)]
+mod tests;
+
+pub use eddy_checkers::check::staleness::*;
+
+use crate::cluster::trace::{Route, connectivity};
+use crate::history::{History, Kind};
+use crate::run::workload::{Settings, Workload};
+
+/// Measures how long the writes in a history stayed invisible.
+pub fn measure_on(history: &History, workload: &dyn Workload, settings: &Settings) -> Staleness {
+    let Some(data) = workload.stale_data() else {
+        return Staleness::Unknown;
+    };
+    let lacks_results = history
+        .clients()
+        .any(|entry| entry.kind == Kind::Ok && workload.lacks_result(entry));
+    if lacks_results {
+        return Staleness::Unknown;
+    }
+    let route = match data {
+        Data::Counter | Data::Logs => Route::Store,
+        Data::Registers => Route::Links,
+    };
+    match connectivity(history, &settings.nodes, route) {
+        Some(connectivity) if history.well_formed().is_ok() => {
+            let node_of = |process| settings.node_name_of(process);
+            measure(history, data, &node_of, &connectivity)
+        }
+        _ => Staleness::Unknown,
+    }
+}

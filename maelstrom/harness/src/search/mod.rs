@@ -1,0 +1,3 @@
+//! The search for failures across many runs.
+
+pub mod simulation;
