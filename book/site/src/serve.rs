@@ -1,13 +1,12 @@
 //! A minimal static file server for previewing the site locally.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 use std::thread;
-use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Result, anyhow};
+use tiny_http::{Header, Method, Request, Response, Server};
 
 /// The content type for each file extension.
 const CONTENT_TYPES: [(&str, &str); 7] = [
@@ -20,65 +19,35 @@ const CONTENT_TYPES: [(&str, &str); 7] = [
     ("gz", "application/gzip"),
 ];
 
-/// The maximum size of a request, in bytes.
-const MAX_REQUEST_BYTES: u64 = 16 << 10;
-
-/// How long to wait for the next bytes of a request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// Serves a directory on the loopback interface, and prints the URL.
 pub fn serve(root: &Path, port: u16) -> Result<()> {
-    let listener =
-        TcpListener::bind(("127.0.0.1", port)).with_context(|| format!("port {port}"))?;
-    let address = listener.local_addr()?;
+    let server =
+        Server::http(("127.0.0.1", port)).map_err(|error| anyhow!("port {port}: {error}"))?;
+    let address = server.server_addr();
     writeln!(
-        std::io::stdout(),
+        io::stdout(),
         "The book is at http://{address}/ until Ctrl-C"
     )?;
-    for stream in listener.incoming().flatten() {
+    for request in server.incoming_requests() {
         let root = root.to_owned();
         // Errors are ignored, because a browser may disconnect at any time.
-        thread::spawn(move || drop(respond(&root, stream)));
+        thread::spawn(move || drop(respond(&root, request)));
     }
     Ok(())
 }
 
-fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
-    stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
-    let mut lines = BufReader::new((&stream).take(MAX_REQUEST_BYTES)).lines();
-    let request_line = lines.next().transpose()?.unwrap_or_default();
-    // Drain the headers. Closing a socket with unread data resets the connection, which can discard the response.
-    for line in lines {
-        if line?.is_empty() {
-            break;
-        }
-    }
-    let mut words = request_line.split(' ');
-    let url = words
-        .next()
-        .filter(|method| *method == "GET")
-        .and(words.next());
-    let Some(path) = url.and_then(|url| resolve_url(root, url)) else {
-        let text = "there is no such page\n";
-        return write!(
-            stream,
-            "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{text}",
-            text.len()
-        );
+fn respond(root: &Path, request: Request) -> io::Result<()> {
+    let (Method::Get, Some(path)) = (request.method(), resolve_url(root, request.url())) else {
+        let response = Response::from_string("there is no such page\n");
+        return request.respond(response.with_status_code(404));
     };
-    let mut file = File::open(&path)?;
     let extension = path.extension().and_then(|extension| extension.to_str());
     let content_type = CONTENT_TYPES
         .iter()
         .find(|(known_extension, _)| Some(*known_extension) == extension)
         .map_or("text/plain; charset=utf-8", |(_, mime_type)| mime_type);
-    let length = file.metadata()?.len();
-    write!(
-        stream,
-        "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: {content_type}\r\nContent-Length: {length}\r\n\r\n"
-    )?;
-    std::io::copy(&mut file, &mut stream)?;
-    Ok(())
+    let header = Header::from_bytes("Content-Type", content_type).expect("the header is ASCII");
+    request.respond(Response::from_file(File::open(&path)?).with_header(header))
 }
 
 /// Returns the file for a URL, or `None` if the file is missing or outside `root`.

@@ -1,6 +1,7 @@
 //! The parts that all HTML report pages share: the `<head>` element, the style sheet and the navigation bar.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// The style sheet that all pages share.
 pub(super) const STYLE: &str = include_str!("assets/page.css");
@@ -56,15 +57,14 @@ pub(super) fn nav_with_home_link() -> Markup {
 
 /// Percent-encodes a path for use in a URL. Slashes are left unchanged.
 pub(super) fn percent_encode(path: &str) -> String {
-    let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/+".contains(&byte);
-    let encode = |byte: u8| {
-        if is_safe(byte) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02X}")
-        }
-    };
-    path.bytes().map(encode).collect()
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.')
+        .remove(b'~')
+        .remove(b'/')
+        .remove(b'+');
+    utf8_percent_encode(path, ESCAPED).to_string()
 }
 
 /// The outcome of a run whose history is valid, but whose warnings prove that the program has a bug.

@@ -65,8 +65,8 @@ fn every_layout_and_notation_gives_the_same_history() {
 
 #[test]
 fn every_encoding_and_compression_gives_the_same_history() {
-    let utf16 = |to_bytes: fn(u16) -> [u8; 2], bom: &str| -> Vec<u8> {
-        let text = format!("{bom}{EDN}");
+    let utf16 = |to_bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
+        let text = format!("\u{feff}{EDN}");
         text.encode_utf16().flat_map(to_bytes).collect()
     };
     let gzipped = |bytes: &[u8]| {
@@ -76,12 +76,10 @@ fn every_encoding_and_compression_gives_the_same_history() {
     };
     for bytes in [
         format!("\u{feff}{EDN}").into_bytes(),
-        utf16(u16::to_le_bytes, "\u{feff}"),
-        utf16(u16::to_be_bytes, "\u{feff}"),
-        utf16(u16::to_le_bytes, ""),
-        utf16(u16::to_be_bytes, ""),
+        utf16(u16::to_le_bytes),
+        utf16(u16::to_be_bytes),
         gzipped(EDN.as_bytes()),
-        gzipped(&utf16(u16::to_le_bytes, "\u{feff}")),
+        gzipped(&utf16(u16::to_le_bytes)),
     ] {
         assert_eq!(to_edn_lines(&read_bytes(bytes).unwrap()), EDN);
     }
@@ -102,7 +100,11 @@ fn unsupported_encoding_is_rejected_with_the_cause() {
             "this is not a history",
         ),
         (b"\x1f\x8b\x08\0\0".to_vec(), "damaged or cut off"),
-        (b"\xff\xfe{\0:".to_vec(), "damaged or cut off"),
+        (b"\xff\xfe{\0:".to_vec(), "line 1"),
+        (b"{\0}\0".to_vec(), "UTF-16 without a byte order mark"),
+        (b"\0{\0}".to_vec(), "UTF-16 without a byte order mark"),
+        (b"\xff\xfe\0\0{\0\0\0".to_vec(), "UTF-32"),
+        (b"\0\0\xfe\xff\0\0\0{".to_vec(), "UTF-32"),
     ] {
         let error = format!("{:#}", read_bytes(bytes).expect_err(cause));
         assert!(error.contains(cause), "{error}");
@@ -466,7 +468,7 @@ fn excessive_nesting_is_rejected() {
 #[test]
 fn utf16_is_decoded_across_chunks() {
     let value = "a😀".repeat(40_000);
-    let text = format!("{{:type :ok, :process 0, :f :read, :value \"{value}\"}}");
+    let text = format!("\u{feff}{{:type :ok, :process 0, :f :read, :value \"{value}\"}}");
     let bytes = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let history = read_bytes(bytes).unwrap();
     assert_eq!(history.get(0).unwrap().value.as_str(), Some(&*value));

@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use eddy_harness::run::store::MAELSTROM_STORE;
 use maud::{Markup, html};
+use percent_encoding::percent_decode_str;
 
 use self::run::RunCache;
 use super::Comparison;
@@ -201,16 +202,8 @@ fn serve_file(full_path: &Path) -> Result<Response> {
     Ok(Response::with_body(content_type, body))
 }
 
-/// Decodes a percent-encoded string. Returns `None` if the encoding is malformed, or if the result is not UTF-8 or
-/// contains a NUL byte.
+/// Decodes a percent-encoded string. Returns `None` if the result is not UTF-8 or contains a NUL byte.
 pub(crate) fn percent_decode(target: &str) -> Option<String> {
-    let mut parts = target.split('%');
-    let mut bytes = Vec::from(parts.next()?);
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(digits, 16).ok()?);
-        bytes.extend(rest.bytes());
-    }
-    let text = String::from_utf8(bytes).ok()?;
-    (!text.contains('\0')).then_some(text)
+    let text = percent_decode_str(target).decode_utf8().ok()?;
+    (!text.contains('\0')).then(|| text.into_owned())
 }

@@ -131,12 +131,14 @@ fn paths_outside_the_store_are_refused() {
         "/out/",
         "//etc/passwd",
         "/%2fetc/passwd",
+        "/%zz",
+        "/%",
         "/echo/nothing",
     ] {
         let (status, text) = get(&browser, target);
         assert_eq!(status, 404, "{target}: {text}");
     }
-    for target in ["/%zz", "/%", "/a%00b", "/%ff"] {
+    for target in ["/a%00b", "/%ff"] {
         assert_eq!(get(&browser, target).0, 400, "{target}");
     }
 }

@@ -1,5 +1,4 @@
-//! Decompresses a file and converts its text to UTF-8. The file's first bytes identify the
-//! compression and the encoding.
+//! Decompresses a file and converts its text to UTF-8.
 //!
 //! Eddy uses this module to read histories and other input files, such as node lists and test suite
 //! files.
@@ -10,6 +9,7 @@ use std::path::Path;
 use std::str::Utf8Error;
 
 use anyhow::{Error, Result, anyhow, bail, ensure};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::format::not_a_history_error;
 
@@ -28,7 +28,7 @@ const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 /// The number of leading bytes that are examined to tell binary data from text in another encoding.
 const BINARY_PROBE_BYTES: usize = 1000;
 
-/// The number of leading bytes that are examined to identify the compression or the encoding.
+/// The number of leading bytes that are examined to identify the format of a file.
 const MAGIC_LENGTH: u64 = 8;
 
 /// The maximum length of the text that [`read_text`] returns, in bytes. Test suite files, fault
@@ -40,10 +40,7 @@ pub const MAX_TEXT_BYTES: usize = 16 << 20;
 /// decompresses to itself.
 const MAX_GZIP_LAYERS: usize = 3;
 
-/// The number of bytes of UTF-16 that are decoded at a time.
-const UTF16_CHUNK_BYTES: u64 = 1 << 16;
-
-/// Reads a text file. The file may be in UTF-8 or UTF-16, may have a byte order mark, and may be
+/// Reads a text file. The file may be in UTF-8, or in UTF-16 with a byte order mark, and may be
 /// gzipped.
 ///
 /// # Errors
@@ -98,68 +95,18 @@ fn decode<'a>(
     if header.starts_with(b"JEPSEN") {
         bail!("this is Jepsen's binary format: pass the history.edn of the same run");
     }
-    let (bom_length, decode_unit): (usize, fn([u8; 2]) -> u16) = match &header[..] {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
-            bail!("the file is in UTF-32: save it as UTF-8")
-        }
-        [0xff, 0xfe, ..] => (2, u16::from_le_bytes),
-        [0xfe, 0xff, ..] => (2, u16::from_be_bytes),
-        // Every history starts with an ASCII character. In UTF-16, one byte of that character is
-        // zero, which identifies the encoding even without a byte order mark.
-        [1..=127, 0, ..] => (0, u16::from_le_bytes),
-        [0, 1..=127, ..] => (0, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, text @ ..] => {
-            return Ok(Box::new(Cursor::new(text.to_vec()).chain(input)));
-        }
-        _ => return Ok(Box::new(Cursor::new(header).chain(input))),
-    };
-    Ok(Box::new(Utf16Decoder {
-        source: input,
-        decode_unit,
-        undecoded: header[bom_length..].to_vec(),
-        decoded: Cursor::default(),
-    }))
-}
-
-/// Converts UTF-16 to UTF-8 one chunk at a time. This lets the caller reject an oversized file
-/// without loading all of it into memory.
-struct Utf16Decoder<R> {
-    source: R,
-    /// Converts two bytes to a UTF-16 code unit, in the file's byte order.
-    decode_unit: fn([u8; 2]) -> u16,
-    undecoded: Vec<u8>,
-    decoded: Cursor<Vec<u8>>,
-}
-
-impl<R: Read> Read for Utf16Decoder<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.decoded.read(buffer)?;
-        if count > 0 || buffer.is_empty() {
-            return Ok(count);
-        }
-        let mut chunk = self.source.by_ref().take(UTF16_CHUNK_BYTES);
-        let is_last_chunk = (chunk.read_to_end(&mut self.undecoded)? as u64) < UTF16_CHUNK_BYTES;
-        let mut units: Vec<u16> = self
-            .undecoded
-            .chunks_exact(2)
-            .map(|pair| (self.decode_unit)([pair[0], pair[1]]))
-            .collect();
-        // If the chunk ends with the first half of a surrogate pair, save that half for the next
-        // chunk.
-        units.pop_if(|unit| !is_last_chunk && (0xd800..0xdc00).contains(unit));
-        self.undecoded.drain(..2 * units.len());
-        let is_cut_off = is_last_chunk && !self.undecoded.is_empty();
-        let text = match String::from_utf16(&units) {
-            Ok(text) if !is_cut_off => text,
-            _ => {
-                return Err(io::Error::other(
-                    "the file is in UTF-16, but is damaged or cut off",
-                ));
-            }
-        };
-        self.decoded = Cursor::new(text.into_bytes());
-        self.decoded.read(buffer)
+    // These files would decode without an error, to a text that is full of NUL characters.
+    if let [0, ..] | [1..=127, 0, ..] | [0xff, 0xfe, 0, 0, ..] = header[..] {
+        bail!(
+            "the file is binary, in UTF-32, or in UTF-16 without a byte order mark: save it as UTF-8"
+        );
     }
+    // UTF-8 passes through unchanged, so that the caller can name the line of an invalid byte.
+    let text = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(Cursor::new(header).chain(input));
+    Ok(Box::new(text))
 }
 
 /// A gzip decoder whose errors explain that the file is damaged.

@@ -7,7 +7,7 @@
 //!   are skipped.
 //! - **JSON:** objects, one per line, pretty-printed, or in one array.
 //! - The entries may be a list inside a map, such as `{"events": []}`, and may follow a title or a header map.
-//! - The encoding is UTF-8 or UTF-16, with or without a byte order mark, with any line endings, plain or gzipped.
+//! - The encoding is UTF-8, or UTF-16 with a byte order mark, with any line endings, plain or gzipped.
 
 pub(super) mod encoding;
 pub(super) mod format;
