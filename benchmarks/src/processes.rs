@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use eddy::internal::{self, MessageLog, NoopObserver, Outcome, Plan, ProcessHost, Recording};
+use eddy::internal::{
+    self, Cancellation, MessageLog, NoopObserver, Outcome, Plan, ProcessHost, Recording,
+};
 use eddy::net::{Event, EventKind};
 use eddy::seed::Seed;
 use eddy::workload::{AnyWorkload, Broadcast, Echo, Settings, Topology};
@@ -109,7 +111,12 @@ fn run_at_saturation(
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program_path(program_name)?, Vec::new())?;
-    let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
+    let mut host = ProcessHost::new(
+        command.into(),
+        Cancellation::default(),
+        &nodes,
+        &directory.path().join("node-logs"),
+    )?;
     let mut settings = Settings {
         rate: SATURATING_RATE,
         concurrency: 10 * node_count,

@@ -10,7 +10,7 @@ use eddy::check::Analysis;
 use eddy::edn::Value;
 use eddy::generator::{AnyThread, Invocation, Stagger};
 use eddy::history::History;
-use eddy::internal::{self, NoopObserver, Outcome, Plan, ProcessHost};
+use eddy::internal::{self, Cancellation, NoopObserver, Outcome, Plan, ProcessHost};
 use eddy::seed::{ChaCha8Rng, Seed};
 use eddy::workload::{AnyWorkload, Client, Kafka, LinKv, Phases, Rules, Settings, Workload};
 use rand::RngExt;
@@ -105,7 +105,12 @@ fn measure_run(
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
     let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
     let command = internal::Command::new(&program_path(program)?, Vec::new())?;
-    let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
+    let mut host = ProcessHost::new(
+        command.into(),
+        Cancellation::default(),
+        &nodes,
+        &directory.path().join("node-logs"),
+    )?;
     let settings = Settings {
         rate: SATURATING_RATE,
         concurrency: clients,

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use eddy_harness::analysis::explanation::{Spread, ValueFields, ValueKind, element, entry};
+use eddy_harness::analysis::explanation::Spread;
+use eddy_harness::analysis::values::{ValueFields, ValueKind, element, entry};
 use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_harness::edn::Value;
 use eddy_harness::simulation::Run;

@@ -75,7 +75,7 @@ pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8>
         slowest_read: slowest_read
             .and_then(|slowest| Some((slowest.value.parse().ok()?, &*slowest.reader))),
     };
-    let traffic = Traffic::with_hints(&messages, workload, operation_count, &hints);
+    let traffic = Traffic::of(&messages, workload, operation_count, &hints);
     let report = Report {
         record: &record,
         traffic: &traffic,

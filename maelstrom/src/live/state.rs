@@ -159,6 +159,7 @@ impl State {
                 dest,
                 operation,
                 body,
+                ..
             } => {
                 let at = at - self.history_start_us.unwrap_or_default();
                 let time = Duration::from_micros(u64::try_from(at).unwrap_or_default());

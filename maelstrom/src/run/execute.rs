@@ -144,7 +144,7 @@ impl RunPlan<'_> {
             .shrunk
             .as_ref()
             .map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed));
-        let host = SupervisedHost::of_build(
+        let host = SupervisedHost::new(
             self.test.program()?.build.clone(),
             self.test.session.cancellation.clone(),
             &self.settings.nodes,
@@ -162,7 +162,7 @@ impl RunPlan<'_> {
 
     /// Returns the host that runs the nodes in real time.
     pub(super) fn process_host(&self, log_dir: &Path) -> Result<ScaledHost<ProcessHost>> {
-        let host = ProcessHost::of_build(
+        let host = ProcessHost::new(
             self.test.program()?.build.clone(),
             self.test.session.cancellation.clone(),
             &self.settings.nodes,

@@ -143,8 +143,7 @@ impl FinishedRun {
             }
             None => read_trace(directory.path(), &run, problems),
         };
-        let (trace, write_errors) =
-            writer.write_history_and_report_keeping_trace(take_trace, &mut self.results);
+        let (trace, write_errors) = writer.write_history_and_report(take_trace, &mut self.results);
         self.write_errors.extend(write_errors);
         // After a write error, the messages may be incomplete.
         self.trace = self.write_errors.is_empty().then_some(trace);

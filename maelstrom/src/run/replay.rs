@@ -131,7 +131,7 @@ pub fn explain_with_replays(run: &mut FinishedRun, run_plan: &RunPlan<'_>, conso
     if is_replayed && run.results.has_workload_anomaly() && trace.complete_messages().is_some() {
         console.info("Looking for the cause");
         let mut results = run.results.clone();
-        trace.test_causes_with(&summary, &mut results, replayer);
+        trace.test_causes(&summary, &mut results, replayer);
         tested_results = Some(results);
     }
     let difference = if is_replayed {

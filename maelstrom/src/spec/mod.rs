@@ -247,7 +247,7 @@ impl TestConfig {
         settings.concurrency = match self.concurrency {
             Some(Concurrency { count, per_node }) if per_node => count * settings.nodes.len(),
             Some(Concurrency { count, .. }) => count,
-            None => workload.concurrency_for(&settings),
+            None => workload.default_concurrency(&settings),
         };
         settings
     }

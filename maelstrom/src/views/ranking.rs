@@ -455,6 +455,7 @@ pub(super) fn chart(
             .map(|metric| format!("{} (ms)", latencies.phrase(metric)))
             .collect(),
         points: Vec::new(),
+        curves: Vec::new(),
         limits: suites.iter().filter_map(limit).collect(),
     }
 }

@@ -114,23 +114,6 @@ impl SupervisedHost {
     /// Returns an error if this machine cannot simulate programs, the files cannot be created, or the user has
     /// interrupted the run.
     pub fn new(
-        command: Command,
-        names: &[String],
-        log_dir: Option<&Path>,
-        seed: Seed,
-    ) -> Result<SupervisedHost> {
-        SupervisedHost::of_build(
-            command.into(),
-            Cancellation::default(),
-            names,
-            log_dir,
-            seed,
-        )
-    }
-
-    /// Like [`SupervisedHost::new`], for a run that belongs to one build and may be canceled.
-    #[doc(hidden)]
-    pub fn of_build(
         build: Build,
         cancellation: Cancellation,
         names: &[String],

@@ -14,7 +14,7 @@ use anyhow::Result;
 use serde_json::Value as Json;
 
 use crate::analysis::ending::Ending;
-use crate::analysis::explanation::{Replay, Replayer, WholeRun, has_problem, paths};
+use crate::analysis::explanation::{Replayer, WholeRun, has_problem, paths};
 use crate::cluster::net::Journal;
 use crate::cluster::trace::{Log, MessageTable, RecoveryRecord, StateLog};
 use crate::edn::Value;
@@ -124,18 +124,7 @@ impl RunTrace {
 
     /// Like [`explain`](RunTrace::explain), but replays a deterministic run to confirm a cause that blames a fault. Does
     /// nothing if the messages are incomplete.
-    pub fn test_causes(&self, run: &RunSummary<'_>, results: &mut Results, replay: Replay<'_>) {
-        self.test_causes_with(run, results, Replayer::Whole(replay));
-    }
-
-    /// Like [`test_causes`](RunTrace::test_causes), but the replays may be bounded.
-    #[doc(hidden)]
-    pub fn test_causes_with(
-        &self,
-        run: &RunSummary<'_>,
-        results: &mut Results,
-        replayer: Replayer<'_>,
-    ) {
+    pub fn test_causes(&self, run: &RunSummary<'_>, results: &mut Results, replayer: Replayer<'_>) {
         if self.complete_messages().is_some() {
             self.diagnose(run, results, Some(replayer));
         }
@@ -157,7 +146,7 @@ impl RunTrace {
         let replay = story["replay"].as_str();
         if replay.is_some() && story["cause"].is_null() {
             // The replays confirmed no cause.
-            self.test_causes(run, results, &|_| None);
+            self.test_causes(run, results, Replayer::Whole(&|_| None));
         }
         self.explain(run, results);
         let is_same_cause = results.diagnosis().is_some_and(|diagnosis| {
@@ -322,19 +311,8 @@ impl RunWriter<'_> {
     }
 
     /// Writes the history in all of its formats, and the report. Both are slow for a large run, so they are written
-    /// concurrently. `trace` is called meanwhile, and may add problems of its own.
+    /// concurrently. `trace` is called meanwhile, and may add problems of its own. Returns its result, and all problems.
     pub fn write_history_and_report(
-        &self,
-        trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
-        results: &mut Results,
-    ) -> Vec<String> {
-        let (_, problems) = self.write_history_and_report_keeping_trace(trace, results);
-        problems
-    }
-
-    /// Like [`write_history_and_report`](Self::write_history_and_report), but also returns the trace.
-    #[doc(hidden)]
-    pub fn write_history_and_report_keeping_trace(
         &self,
         trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
         results: &mut Results,

@@ -327,7 +327,7 @@ fn write_explanation_snapshots_on_demand() {
     };
     for run in recordings() {
         let mut results = check(&run);
-        results.explain(Decoder::of(&*run.workload), &run.history, None);
+        results.explain_anomaly(Decoder::of(&*run.workload), &run.history, None, None);
         let mut lines = vec![results.explanation().unwrap_or_default(), String::new()];
         lines.extend(
             results

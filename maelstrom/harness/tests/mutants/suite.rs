@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use eddy_harness::analysis::explanation::EVENTS_MAX;
 use eddy_harness::check::counter::CounterAnalysis;
 use eddy_harness::check::linearizable::LinKvAnalysis;
 use eddy_harness::check::log::LogAnalysis;
@@ -15,7 +16,7 @@ use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::check::txn::TxnAnalysis;
 use eddy_harness::check::{Analysis, Verdict};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{EVENTS_MAX, Run, shrink_with_reference, story};
+use eddy_harness::simulation::{Run, shrink_with_reference, story};
 use eddy_harness::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
 use crate::fault_profile::FaultProfile;

@@ -58,6 +58,8 @@ pub struct Frontier {
     pub panels: Vec<String>,
     /// One point per program.
     pub points: Vec<Point>,
+    /// The curves that are drawn beside those points.
+    pub curves: Vec<Curve>,
     /// The limits of the challenges, which are drawn as boxes.
     pub limits: Vec<Limit>,
 }
@@ -155,12 +157,6 @@ impl Kind {
 impl Frontier {
     /// Returns the chart as an SVG document that follows the browser's light or dark theme.
     pub fn to_svg(&self) -> String {
-        self.to_svg_with_curves(&[])
-    }
-
-    /// Like [`Frontier::to_svg`], with curves beside the chart's own points.
-    #[doc(hidden)]
-    pub fn to_svg_with_curves(&self, curves: &[Curve]) -> String {
         let label = format!("{}. {}", self.title, self.subtitle);
         let attributes = [("role", "img".to_owned()), ("aria-label", label)];
         let mut svg = Svg::new(WIDTH, self.height(), &attributes, STYLE);
@@ -170,9 +166,9 @@ impl Frontier {
         svg.text("title", (MARGIN, 28.0), &self.title);
         svg.text("subtitle", (MARGIN, 48.0), &self.subtitle);
         for panel in 0..self.panels.len() {
-            self.draw_panel(&mut svg, panel, curves);
+            self.draw_panel(&mut svg, panel);
         }
-        self.draw_legend(&mut svg, curves);
+        self.draw_legend(&mut svg);
         svg.finish()
     }
 
@@ -208,13 +204,13 @@ impl Frontier {
         }
     }
 
-    fn draw_panel(&self, svg: &mut Svg, index: usize, curves: &[Curve]) {
+    fn draw_panel(&self, svg: &mut Svg, index: usize) {
         let mut points: Vec<&Point> = self
             .points
             .iter()
-            .chain(curves.iter().flat_map(|curve| &curve.points))
+            .chain(self.curves.iter().flat_map(|curve| &curve.points))
             .collect();
-        let panel = self.lay_out_panel(index, &points, !curves.is_empty());
+        let panel = self.lay_out_panel(index, &points, !self.curves.is_empty());
         panel.draw_axes(svg, &self.panels[index]);
         let mut placer = LabelPlacer {
             frame: Rect {
@@ -227,7 +223,7 @@ impl Frontier {
         for limit in &self.limits {
             panel.draw_limit(svg, &mut placer, limit);
         }
-        for curve in curves {
+        for curve in &self.curves {
             panel.draw_curve(svg, &mut placer, curve);
         }
         points.retain(|point| !point.name.is_empty());
@@ -241,12 +237,12 @@ impl Frontier {
         }
     }
 
-    fn draw_legend(&self, svg: &mut Svg, curves: &[Curve]) {
+    fn draw_legend(&self, svg: &mut Svg) {
         let has_points = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
         let kinds = Kind::ALL.into_iter().filter(has_points);
         let mut entries: Vec<_> = kinds.map(|kind| (kind, true, kind.legend())).collect();
         entries.extend(
-            curves
+            self.curves
                 .iter()
                 .filter_map(|curve| Some((curve.points.first()?.kind, true, &*curve.name))),
         );

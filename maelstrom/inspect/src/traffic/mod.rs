@@ -4,7 +4,6 @@
 //! after two seconds.
 
 mod advice;
-mod net_journal;
 mod path;
 mod retries;
 mod spread;
@@ -25,7 +24,6 @@ use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role}
 use eddy_harness::workload::Decoder;
 
 pub use advice::{Advice, advise};
-pub use net_journal::{NET_JOURNAL, read_net_journal};
 #[doc(hidden)]
 pub use path::{CutOff, PathHints};
 pub use path::{Hop, Path};
@@ -103,13 +101,8 @@ struct Message<'a> {
 
 impl Traffic {
     /// Measures the traffic of a run of `workload`. `operations` is the number of operations that clients invoked.
-    pub fn of(table: &MessageTable, workload: Decoder<'_>, operations: usize) -> Traffic {
-        Traffic::with_hints(table, workload, operations, &PathHints::default())
-    }
-
-    /// Measures the traffic like [`Traffic::of`], but takes the run's faults and reads into account for the slowest path.
-    #[doc(hidden)]
-    pub fn with_hints(
+    /// `hints` has the run's faults and reads, which the slowest path takes into account.
+    pub fn of(
         table: &MessageTable,
         workload: Decoder<'_>,
         operations: usize,

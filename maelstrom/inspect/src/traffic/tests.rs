@@ -77,6 +77,7 @@ impl LogBuilder {
             &table,
             Workloads::default().decoder(workload),
             VALUE_COUNT as usize,
+            &PathHints::default(),
         )
     }
 }
@@ -532,7 +533,7 @@ fn slowest_path_leaves_out_a_partition_and_follows_the_slowest_read() {
             slowest_read,
         };
         let workloads = Workloads::default();
-        let traffic = Traffic::with_hints(&table, workloads.decoder("broadcast"), 2, &hints);
+        let traffic = Traffic::of(&table, workloads.decoder("broadcast"), 2, &hints);
         let stats = traffic.values.unwrap();
         let path = stats.slowest.unwrap();
         (

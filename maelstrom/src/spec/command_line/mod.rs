@@ -187,7 +187,7 @@ impl TestSpec {
         // `with_unknown_nodes` returns the workload's default settings. The nodes are handled separately below.
         let defaults = Settings::with_unknown_nodes(&*self.workload);
         let clients = non_default(
-            self.workload.concurrency_for(settings),
+            self.workload.default_concurrency(settings),
             settings.concurrency,
         );
         let rate = if self.workload.derived_rate(settings).is_some() {

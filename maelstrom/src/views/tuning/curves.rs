@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use eddy_inspect::drawing::frontier::{Curve, Kind};
+use eddy_inspect::drawing::frontier::{Curve, Frontier, Kind};
 use serde::Serialize;
 
 use super::TuningReport;
@@ -124,10 +124,11 @@ impl TuningReport<'_> {
             ));
             subtitle += " Ours ran in simulation, with its timers scaled.";
         }
-        Some(
-            chart(self.title(), subtitle, self.suites, self.latencies())
-                .to_svg_with_curves(&curves),
-        )
+        let frontier = Frontier {
+            curves,
+            ..chart(self.title(), subtitle, self.suites, self.latencies())
+        };
+        Some(frontier.to_svg())
     }
 
     fn one_file_points(&self) -> Vec<ScaledReference> {
@@ -175,11 +176,14 @@ pub fn broadcast_lesson_chart(points: &[ScaledReference]) -> String {
     });
     let title = "Four designs, with shorter and longer timers";
     let subtitle = "Median and range of three simulated runs of 3d. ×1 is the program as written.";
-    chart(
-        title.to_owned(),
-        subtitle.to_owned(),
-        &suites,
-        Latencies::Stable,
-    )
-    .to_svg_with_curves(&curves)
+    let frontier = Frontier {
+        curves: curves.into(),
+        ..chart(
+            title.to_owned(),
+            subtitle.to_owned(),
+            &suites,
+            Latencies::Stable,
+        )
+    };
+    frontier.to_svg()
 }

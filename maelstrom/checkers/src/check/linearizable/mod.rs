@@ -108,16 +108,11 @@ pub struct Options<'a> {
 /// for `cas`. A completed read has `[key v]`. As in Maelstrom, a read that returns `nil` is always
 /// legal. If no operation has a key, the history is treated as a single register.
 pub fn check(history: &History) -> LinKvAnalysis {
-    check_with(history, &Options::default())
-}
-
-/// Like [`check`], but with options.
-pub fn check_with(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     let keyed = history.with_keys();
-    check_keyed_history(keyed.as_ref().unwrap_or(history), options)
+    check_keyed_history(keyed.as_ref().unwrap_or(history), &Options::default())
 }
 
-/// Like [`check_with`], but assumes that the operations' values are already `[key value]` pairs.
+/// Like [`check`], but takes options, and assumes that the operations' values are already `[key value]` pairs.
 pub fn check_keyed_history(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     check_with_budget(history, BUDGET, options)
 }

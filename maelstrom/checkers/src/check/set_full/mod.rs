@@ -168,25 +168,17 @@ impl SetAnalysis {
 /// Checks a set history. `add_function` is the name (the `f` field) of the operation that adds an
 /// element. For example, the broadcast workload passes `"broadcast"`.
 pub fn check(history: &History, add_function: &str) -> SetAnalysis {
-    check_with_nodes(history, add_function, &|_| None)
+    check_on_cluster(history, add_function, &|_| None, None)
 }
 
 /// A function that maps a client process to the name of its node, or to `None` if the node is
 /// unknown.
 pub type NodeOf<'a> = dyn Fn(Process) -> Option<String> + 'a;
 
-/// Like `check`, but the explanation names nodes instead of processes.
-pub fn check_with_nodes(
-    history: &History,
-    add_function: &str,
-    node_of: &NodeOf<'_>,
-) -> SetAnalysis {
-    check_with_connectivity(history, add_function, node_of, None)
-}
-
-/// Like `check_with_nodes`, but also measures the connected latencies if `connectivity` is known.
+/// Checks the history of a known cluster. The explanation names nodes instead of processes, and the connected latencies
+/// are measured if `connectivity` is given.
 #[doc(hidden)]
-pub fn check_with_connectivity(
+pub fn check_on_cluster(
     history: &History,
     add_function: &str,
     node_of: &NodeOf<'_>,

@@ -57,7 +57,6 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-pub use crate::analysis::values::{ValueFields, ValueKind, element, entry};
 pub use crate::run::check::explanation::picture::{
     Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction,
 };
@@ -78,6 +77,7 @@ use self::draft::Diagnosis;
 use self::experiment::Experiments;
 use self::records::Records;
 use self::replayer::Unconfirmed;
+use crate::analysis::values::{ValueFields, ValueKind, element};
 use crate::cluster::trace::{MessageTable, fault_intervals};
 use crate::edn::Value;
 use crate::history::History;
@@ -107,24 +107,6 @@ impl Explanation {
             return Some(known.clone());
         }
         Some(Explanation::explain(workload, results, history, messages, None)?.story)
-    }
-
-    /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
-    pub fn from_replays(
-        workload: Decoder<'_>,
-        results: &Results,
-        history: &History,
-        messages: &MessageTable,
-        replay: Replay<'_>,
-    ) -> Option<Explanation> {
-        Explanation::explain(
-            workload,
-            results,
-            history,
-            Some(messages),
-            Some(Replayer::Whole(replay)),
-        )
-        .map(|diagnosis| diagnosis.story)
     }
 
     fn explain(

@@ -54,19 +54,10 @@ impl Results {
     /// Derives an explanation of the failure from the history and the messages. An interrupted run gets an explanation
     /// only if its history proves an anomaly.
     ///
-    /// Also records the client name (such as `c3`) of each process in the history.
+    /// A cause that blames a fault is confirmed with `replay`, if there is one. Also records the client name
+    /// (such as `c3`) of each process in the history.
     #[doc(hidden)]
-    pub fn explain(
-        &mut self,
-        workload: Decoder<'_>,
-        history: &History,
-        messages: Option<&MessageTable>,
-    ) {
-        self.explain_anomaly(workload, history, messages, None);
-    }
-
-    /// Like [`explain`](Results::explain), but confirms a cause that blames a fault with `replay`.
-    pub(crate) fn explain_anomaly(
+    pub fn explain_anomaly(
         &mut self,
         workload: Decoder<'_>,
         history: &History,

@@ -212,12 +212,7 @@ impl Net {
     }
 
     /// Returns the journal. `origin` is the time at which the history of client operations began, measured from the
-    /// start of the network.
-    pub fn into_journal(mut self, origin: Duration) -> Journal {
-        self.take_journal(origin)
-    }
-
-    /// Like `into_journal`, but leaves the network usable. If the journal has a message log, the later messages go to
+    /// start of the network. The network stays usable. If the journal has a message log, the later messages go to
     /// a log in memory, which [`take_later_messages`](Net::take_later_messages) returns.
     pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;

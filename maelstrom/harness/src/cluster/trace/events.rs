@@ -43,6 +43,8 @@ pub enum MessageEvent<'a> {
         at: i64,
         /// The message's ID.
         id: u64,
+        /// The node that wrote the message, if it did so under another's name.
+        writer: Option<Cow<'a, str>>,
         /// The sender.
         src: Cow<'a, str>,
         /// The receiver.
@@ -70,22 +72,16 @@ impl<'a> MessageEvent<'a> {
     ///
     /// Returns an error if the line is malformed.
     pub fn parse(line: &'a str) -> serde_json::Result<Option<MessageEvent<'a>>> {
-        Ok(MessageEvent::parse_with_writer(line)?.0)
-    }
-
-    /// Like [`parse`](MessageEvent::parse), but also returns the node that wrote a message under another's name.
-    pub(super) fn parse_with_writer(
-        line: &'a str,
-    ) -> serde_json::Result<(Option<MessageEvent<'a>>, Option<Text<'a>>)> {
         if line.starts_with('{') {
             let Origin { origin } = serde_json::from_str(line)?;
-            return Ok((Some(MessageEvent::HistoryBegan(origin)), None));
+            return Ok(Some(MessageEvent::HistoryBegan(origin)));
         }
         let Line(at, id, src_or_fate, dest, operation, body, writer) = serde_json::from_str(line)?;
         let event = match (src_or_fate, dest, body) {
             (Some(Text(src)), Some(Text(dest)), Some(body)) => Some(MessageEvent::Sent {
                 at,
                 id,
+                writer: writer.map(|Text(writer)| writer),
                 src,
                 dest,
                 operation,
@@ -97,6 +93,6 @@ impl<'a> MessageEvent<'a> {
                 fate.map(|fate| MessageEvent::Ended { at, id, fate })
             }
         };
-        Ok((event, writer))
+        Ok(event)
     }
 }

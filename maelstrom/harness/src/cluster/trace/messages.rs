@@ -149,11 +149,11 @@ impl MessageTable {
         let mut quota = Quota::MESSAGES;
         while read_recorded_line(&mut log, &mut line).context("reading the messages")? {
             line_number += 1;
-            match MessageEvent::parse_with_writer(&line) {
-                Ok((Some(MessageEvent::Sent { body, .. }), _)) if !quota.try_charge(body.len()) => {
+            match MessageEvent::parse(&line) {
+                Ok(Some(MessageEvent::Sent { body, .. })) if !quota.try_charge(body.len()) => {
                     break;
                 }
-                Ok((event, writer)) => table.add_event(event, writer),
+                Ok(event) => table.add_event(event),
                 Err(_) if !line.ends_with('\n') => table.is_truncated = true,
                 Err(error) => return Err(json_error::in_line(&error, line_number, "a message")),
             }
@@ -193,8 +193,7 @@ impl MessageTable {
     ///
     /// Returns an error if the line is malformed.
     pub fn add(&mut self, line: &str) -> serde_json::Result<()> {
-        let (event, writer) = MessageEvent::parse_with_writer(line)?;
-        self.add_event(event, writer);
+        self.add_event(MessageEvent::parse(line)?);
         Ok(())
     }
 
@@ -219,18 +218,19 @@ impl MessageTable {
         }
     }
 
-    fn add_event(&mut self, event: Option<MessageEvent<'_>>, writer: Option<Text<'_>>) {
+    fn add_event(&mut self, event: Option<MessageEvent<'_>>) {
         match event {
             Some(MessageEvent::HistoryBegan(origin)) => self.begin_history(origin),
             Some(MessageEvent::Sent {
                 at,
                 id,
+                writer,
                 src,
                 dest,
                 operation,
                 body,
             }) => {
-                let writer = writer.as_ref().map_or(&src, |writer| &writer.0);
+                let writer = writer.as_ref().unwrap_or(&src);
                 self.add_sent(at, id, [writer, &src, &dest], operation, body);
             }
             Some(MessageEvent::Ended { at, id, fate }) => self.add_fate(at, id, fate),

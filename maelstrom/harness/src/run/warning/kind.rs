@@ -276,31 +276,6 @@ warning_kinds! {
 }
 
 impl WarningKind {
-    /// The kinds that concern the protocol and the node processes. Despite its name, this array omits the other kinds.
-    /// Use [`WarningKind::all`] to get every kind.
-    ///
-    /// Adding the other kinds would be a breaking change, because the array's length is part of its public type.
-    pub const ALL: [WarningKind; 18] = [
-        WarningKind::ErrorReply,
-        WarningKind::StackTrace,
-        WarningKind::SilentNode,
-        WarningKind::MalformedLine,
-        WarningKind::UnknownSource,
-        WarningKind::UnknownDestination,
-        WarningKind::ReplyToGoneClient,
-        WarningKind::BadServiceRequest,
-        WarningKind::TextAfterMessage,
-        WarningKind::MalformedReply,
-        WarningKind::NoReply,
-        WarningKind::LateReply,
-        WarningKind::DuplicateReply,
-        WarningKind::ForeignReply,
-        WarningKind::MessageBeforeInit,
-        WarningKind::UnloggedOutput,
-        WarningKind::IneffectiveFault,
-        WarningKind::NodeExited,
-    ];
-
     /// The kinds that report output which breaks the protocol, with the most serious first.
     pub(crate) const BREACHES: [WarningKind; 7] = [
         WarningKind::MalformedLine,
@@ -361,11 +336,6 @@ impl WarningKind {
             WarningKind::LostValues => Some(RecoveryStatus::Lost),
             _ => None,
         }
-    }
-
-    /// An alias for [`proves_bug`](WarningKind::proves_bug).
-    pub fn disproves_solution(self) -> bool {
-        self.proves_bug()
     }
 
     /// Returns whether Maelstrom stops reading a node's output after this kind of problem. A run that is valid under

@@ -125,15 +125,9 @@ pub trait Workload: Send + Sync {
         Ok(())
     }
 
-    /// Returns the default number of client threads. `nodes` is the number of nodes in the cluster.
-    fn default_concurrency(&self, nodes: usize) -> usize {
-        nodes
-    }
-
     /// Returns the default number of client threads for a run, whose `settings.concurrency` is not set yet.
-    #[doc(hidden)]
-    fn concurrency_for(&self, settings: &Settings) -> usize {
-        self.default_concurrency(settings.nodes.len())
+    fn default_concurrency(&self, settings: &Settings) -> usize {
+        settings.nodes.len()
     }
 
     /// Returns the operations per second if they follow from the workload's own options. `settings.rate` then only

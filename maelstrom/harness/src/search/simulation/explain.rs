@@ -2,10 +2,8 @@
 
 use super::shrink::Replay;
 use super::{Reduction, Run, closure};
-use crate::analysis::explanation::Explanation;
+use crate::analysis::explanation::{Explanation, Replayer};
 use crate::run::store::RunSummary;
-
-pub use crate::analysis::explanation::EVENTS_MAX;
 
 /// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
 /// lines list the run's faults and its first few operations. If the run was aborted, they list the last few.
@@ -51,13 +49,14 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
         return Some(run);
     }
     // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
-    trace.test_causes(&summary, &mut run.results, &|intervention| {
+    let intervene = |intervention| {
         let modified_reduction = Reduction {
             intervention: Some(intervention),
             ..reduction.clone()
         };
         replay(&modified_reduction).ok()?.into_checked_history()
-    });
+    };
+    trace.test_causes(&summary, &mut run.results, Replayer::Whole(&intervene));
     // A protocol error takes the place of a diagnosis, but the caller has asked about the anomaly itself.
     if run.results.is_explained_by_breach() && run.results.has_workload_anomaly() {
         run.results.diagnosis = Some(explanation_of(&run));

@@ -72,7 +72,7 @@ pub use crate::run::warning::{RecoveryStatus, Warning, WarningKind};
 pub use control::NetworkControl;
 #[doc(hidden)]
 pub use explain::explain;
-pub use explain::{EVENTS_MAX, story};
+pub use explain::story;
 pub use fault_kind::FaultKind;
 pub use load::Load;
 pub use run::Run;
@@ -423,7 +423,7 @@ impl<L> Builder<L> {
         }
         settings.concurrency = load
             .concurrency
-            .unwrap_or_else(|| workload.concurrency_for(&settings));
+            .unwrap_or_else(|| workload.default_concurrency(&settings));
         settings
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use super::{Builder, Load, Run, Test};
+use crate::cluster::host::Cancellation;
 use crate::cluster::host::{Command, ProcessHost, scratch_directory};
 use crate::run::workload::{AnyWorkload, Settings, Workload};
 
@@ -91,8 +92,13 @@ impl Test {
         let command = Command::new(&program, arguments)?;
         let scratch_dir = scratch_directory()?;
         let log_dir = scratch_dir.path().join("node-logs");
-        let mut host = ProcessHost::new(command, &self.node_names(), &log_dir)?
-            .watch_states(self.watches_states);
+        let mut host = ProcessHost::new(
+            command.into(),
+            Cancellation::default(),
+            &self.node_names(),
+            &log_dir,
+        )?
+        .watch_states(self.watches_states);
         Ok(self.run_on(&mut host, load))
     }
 

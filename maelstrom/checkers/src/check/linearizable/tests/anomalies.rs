@@ -10,8 +10,9 @@
 use expect_test::{Expect, expect};
 
 use super::history;
-use crate::check::linearizable::{Options, check, check_with};
+use crate::check::linearizable::{Options, check, check_keyed_history};
 use crate::check::{Analysis, Verdict};
+use crate::history::History;
 
 fn verdict(entries: &str) -> Verdict {
     check(&history(entries)).verdict()
@@ -332,7 +333,11 @@ fn lost_write_is_detected_if_nil_is_a_value() {
         nil_is_a_value: true,
         ..Options::default()
     };
-    assert_eq!(check_with(&lost_write, &strict).verdict(), Verdict::Invalid);
+    let strict_verdict = |history: &History| {
+        let keyed = history.with_keys();
+        check_keyed_history(keyed.as_ref().unwrap_or(history), &strict).verdict()
+    };
+    assert_eq!(strict_verdict(&lost_write), Verdict::Invalid);
     let unwritten = history("1 invoke read nil\n1 ok read nil");
-    assert_eq!(check_with(&unwritten, &strict).verdict(), Verdict::Valid);
+    assert_eq!(strict_verdict(&unwritten), Verdict::Valid);
 }

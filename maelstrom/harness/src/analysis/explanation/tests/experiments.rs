@@ -35,7 +35,24 @@ fn explain_with_replays(read_if_delivered: &str, read_without_faults: &str) -> E
         )))
     };
     let (results, history) = check_history(LOST_VALUE_HISTORY);
-    Explanation::from_replays(Decoder::of(&Broadcast), &results, &history, &table, &replay).unwrap()
+    explain_with(&results, &history, &table, &replay)
+}
+
+fn explain_with(
+    results: &Results,
+    history: &History,
+    table: &MessageTable,
+    replay: Replay<'_>,
+) -> Explanation {
+    let replayer = Some(Replayer::Whole(replay));
+    let diagnosis = Explanation::explain(
+        Decoder::of(&Broadcast),
+        results,
+        history,
+        Some(table),
+        replayer,
+    );
+    diagnosis.unwrap().story
 }
 
 #[test]
@@ -76,12 +93,6 @@ fn run_without_a_suspected_cause_is_not_replayed() {
     let settings = Settings::with_unknown_nodes(&Broadcast);
     let results = check::check(&history, &Broadcast, &settings, None);
     let replay = |intervention| panic!("replayed with {intervention:?}");
-    let explanation = Explanation::from_replays(
-        Decoder::of(&Broadcast),
-        &results,
-        &history,
-        &MessageTable::default(),
-        &replay,
-    );
-    assert_eq!(explanation.unwrap().evidence, None);
+    let explanation = explain_with(&results, &history, &MessageTable::default(), &replay);
+    assert_eq!(explanation.evidence, None);
 }

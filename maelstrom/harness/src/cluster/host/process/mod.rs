@@ -129,14 +129,8 @@ impl ProcessHost {
     ///
     /// Returns an error if the log files or data directories cannot be created, or if the signal handlers cannot be
     /// installed.
-    pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
-        ProcessHost::of_build(command.into(), Cancellation::default(), names, log_dir)
-    }
-
-    /// Like [`ProcessHost::new`], for a run that belongs to one build and may be canceled.
-    #[doc(hidden)]
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
-    pub fn of_build(
+    pub fn new(
         build: Build,
         cancellation: Cancellation,
         names: &[String],

@@ -75,7 +75,7 @@ fn log_records_every_message_event() {
     net.take_down(n1);
     net.bring_up(ms(200), n1);
     // Closing the log reports no write error.
-    assert!(net.into_journal(ms(5)).close_log().is_none());
+    assert!(net.take_journal(ms(5)).close_log().is_none());
     let text = String::from_utf8(disk.contents.take()).unwrap();
     assert_eq!(
         text,
@@ -103,7 +103,7 @@ fn full_disk_stops_logging_without_failing_the_run() {
     for at in 0..2000 {
         net.send(ms(at), n0, n1, "0".into());
     }
-    let error = net.into_journal(ms(0)).close_log().unwrap();
+    let error = net.take_journal(ms(0)).close_log().unwrap();
     assert_eq!(error.kind(), io::ErrorKind::StorageFull);
     assert_eq!(disk.contents.borrow().len(), "{\"origin\":0}\n".len());
 }

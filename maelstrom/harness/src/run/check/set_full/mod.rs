@@ -24,5 +24,5 @@ pub fn connectivity_of(history: &History, nodes: &[String]) -> Option<Connectivi
 pub fn check_on(history: &History, add_op_name: &str, settings: &Settings) -> SetAnalysis {
     let node_of = |process| settings.node_name_of(process);
     let connectivity = connectivity_of(history, &settings.nodes);
-    check_with_connectivity(history, add_op_name, &node_of, connectivity.as_ref())
+    check_on_cluster(history, add_op_name, &node_of, connectivity.as_ref())
 }

@@ -117,13 +117,9 @@ impl Workload for Jobs {
         settings.require_thread_per_node("jobs asks every node", THREADS_PER_NODE)
     }
 
-    fn default_concurrency(&self, nodes: usize) -> usize {
-        THREADS_PER_NODE * nodes
-    }
-
     /// Returns enough threads for the busiest node even if it never replies, up to the limit on clients. A job occupies
     /// a thread until it times out. With fewer threads, new jobs would queue where the cluster cannot schedule them.
-    fn concurrency_for(&self, settings: &Settings) -> usize {
+    fn default_concurrency(&self, settings: &Settings) -> usize {
         let nodes = settings.nodes.len().max(1);
         let outstanding_jobs = arrivals::busiest_node_rate(settings) * JOB_TIMEOUT.as_secs_f64();
         let per_node = ((outstanding_jobs * THREAD_HEADROOM) as usize)

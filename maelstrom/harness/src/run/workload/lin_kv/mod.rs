@@ -145,8 +145,8 @@ impl Workload for LinKv {
     }
 
     /// Returns the size of one thread group, which is the lowest concurrency that this workload allows.
-    fn default_concurrency(&self, nodes: usize) -> usize {
-        2 * nodes
+    fn default_concurrency(&self, settings: &Settings) -> usize {
+        2 * settings.nodes.len()
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
