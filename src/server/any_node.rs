@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use serde::de::IgnoredAny;
 
-use super::raw_node::RawNode;
-use crate::{Context, Node, Result};
+use super::raw_node::{MakeNode, RawNode};
+use crate::{Context, IntoNode, Node, Result};
 
 /// A node of any type, so that one function can return different nodes:
 ///
@@ -30,7 +30,7 @@ impl AnyNode {
 }
 
 /// Returns the node that the server should run: the one inside an [`AnyNode`], or else `node` itself.
-pub(super) fn into_raw_node(node: impl Node) -> Rc<dyn RawNode> {
+fn into_raw_node(node: impl Node) -> Rc<dyn RawNode> {
     match (&node as &dyn Any).downcast_ref() {
         Some(AnyNode(inner)) => Rc::clone(inner),
         None => Rc::new(node),
@@ -46,4 +46,11 @@ impl Node for AnyNode {
     async fn handle(&self, _: IgnoredAny, _: &Context) -> Result<()> {
         unreachable!("the runtime takes the node out of its wrapper")
     }
+}
+
+/// Erases the type of the node that `make` returns.
+pub(crate) fn erase_node_type<'m, M: IntoNode>(
+    make: impl FnOnce(&Context) -> M + 'm,
+) -> MakeNode<'m> {
+    Box::new(|cx| Ok(into_raw_node(make(cx).into_node()?)))
 }

@@ -20,10 +20,11 @@ use std::rc::Rc;
 use serde_json::json;
 
 pub use self::any_node::AnyNode;
+pub(crate) use self::any_node::erase_node_type;
 pub use self::event_loop::serve;
 pub(crate) use self::event_loop::serve_recycling;
+pub(crate) use self::raw_node::MakeNode;
 use self::raw_node::RawNode;
-pub(crate) use self::raw_node::{MakeNode, erase_node_type};
 use self::responder::Responder;
 use crate::diagnostics::pending::{self, LIST_TASKS};
 use crate::host::Host;

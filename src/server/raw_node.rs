@@ -6,22 +6,14 @@
 use std::borrow::Cow;
 use std::rc::Rc;
 
-use super::any_node::into_raw_node;
 use super::handlers::Handler;
 use crate::outbox::ToJson;
 use crate::panic::CatchPanic;
 use crate::wire::{self, Body, Envelope, RequestHeader, nesting};
-use crate::{Context, IntoNode, Node, Result};
+use crate::{Context, Node, Result};
 
 /// Creates the node when `init` arrives.
 pub(crate) type MakeNode<'m> = Box<dyn FnOnce(&Context) -> Result<Rc<dyn RawNode>> + 'm>;
-
-/// Erases the type of the node that `make` returns.
-pub(crate) fn erase_node_type<'m, M: IntoNode>(
-    make: impl FnOnce(&Context) -> M + 'm,
-) -> MakeNode<'m> {
-    Box::new(|cx| Ok(into_raw_node(make(cx).into_node()?)))
-}
 
 /// A [`Node`] that takes its requests as JSON text.
 ///

@@ -1,9 +1,10 @@
 //! Refuses to compare runs of different workloads, whose metrics count different operations.
 
+use eddy_harness::check::lookup::value_at;
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_harness::run::store::{RunDirectory, value_at};
+use eddy_harness::run::store::RunDirectory;
 
 use super::NamedRun;
 use crate::edn::Value;

@@ -3,9 +3,7 @@
 //! A [`Metric`] such as `Max` is the stable latency of a set, and the latency of the replies in any other workload. Suites
 //! and scripts rely on those names, but a heading must say which latency it means.
 
-use eddy_harness::check::staleness::NEVER_SEEN_COUNT;
-
-use super::{Metric, RunResult, SuiteResult, format_metric_or_dash};
+use super::{Metric, RunResult, SuiteResult, format_metric_or_dash, never_seen_count};
 use crate::workload::{Workload, Workloads};
 
 /// The cell of a connected latency, if some write never became visible.
@@ -226,11 +224,6 @@ fn connected(metric: &Metric) -> Metric {
     metric.connected().expect("the metric is a latency")
 }
 
-/// Returns the metric that a run has in place of its connected latencies, if some writes never became visible.
-pub fn never_seen_count() -> Metric {
-    Metric::Workload(NEVER_SEEN_COUNT.to_owned())
-}
-
 impl SuiteResult {
     /// Returns the latencies by which programs are compared in this test.
     pub fn latencies(&self) -> Latencies {
@@ -288,6 +281,8 @@ impl SuiteResult {
 
 #[cfg(test)]
 mod tests {
+    use eddy_harness::check::staleness::NEVER_SEEN_COUNT;
+
     use super::*;
 
     const STABLE: (&str, f64) = ("max", 9000.0);

@@ -17,6 +17,7 @@ mod latency;
 mod lessons;
 mod load;
 mod load_meter;
+mod missing;
 mod recovery;
 mod reference;
 mod refusals;
@@ -34,10 +35,11 @@ pub use curve::ScaledReference;
 pub use eddy_harness::run::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
-pub use latency::{Latencies, Latency, NEVER, NEVER_NOTE, never_seen_count};
+pub use latency::{Latencies, Latency, NEVER, NEVER_NOTE};
 pub use lessons::section_for;
 pub use load::MachineLoad;
 pub use load_meter::LoadMeter;
+pub use missing::{lost_value_count, never_seen_count};
 pub use reference::{Reference, ReferenceRun};
 pub use refusals::Refusals;
 pub use run::{
@@ -48,6 +50,5 @@ pub use status::SuiteStatus;
 pub use suite::{SuiteResult, low_rate};
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
-    lost_value_count,
 };
 pub use warnings::summarize_by_kind;

@@ -16,7 +16,7 @@ use eddy_harness::tools::text::cut_off;
 use eddy_supervised_host::CannotSimulate;
 use rustix::io::Errno;
 
-use super::targets::without_misleading_latencies;
+use super::missing::without_misleading_latencies;
 use super::{MachineLoad, Metrics, Refusals, SlowestValue};
 use crate::check::{Breach, Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;

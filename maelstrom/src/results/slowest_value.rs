@@ -1,6 +1,6 @@
 //! The value of a broadcast or a set that took longest to spread.
 
-use eddy_harness::run::store::value_at;
+use eddy_harness::check::lookup::value_at;
 
 use super::{RunResult, SuiteResult};
 use crate::edn::Value;

@@ -13,33 +13,9 @@ use eddy_harness::tools::names::similar;
 use eddy_harness::tools::text::{counted, rounded};
 use serde::Serialize;
 
-use super::{Metric, Metrics, RunResult, never_seen_count};
+use super::missing::{LATENCIES, without_misleading_latencies};
+use super::{Metric, Metrics, RunResult, lost_value_count, never_seen_count};
 use crate::suite::Suite;
-
-const LATENCIES: [Metric; 4] = [Metric::Median, Metric::P95, Metric::P99, Metric::Max];
-
-/// Returns the number of acknowledged values that the final reads lack.
-pub fn lost_value_count(metrics: &Metrics) -> usize {
-    let lost_count = metrics
-        .values
-        .get(&Metric::Workload("lost-count".to_owned()));
-    lost_count.map_or(0, |&count| count as usize)
-}
-
-/// Marks the latencies as unmeasured if the run lost values. They cover only the values that reached every node, so a
-/// node that drops its slow values would seem to be fast.
-pub(super) fn without_misleading_latencies(mut metrics: Metrics) -> Metrics {
-    if lost_value_count(&metrics) > 0 {
-        metrics
-            .values
-            .retain(|metric, _| !LATENCIES.contains(&metric.plain()));
-        metrics.unmeasured.extend(LATENCIES);
-        metrics
-            .unmeasured
-            .extend(LATENCIES.iter().filter_map(Metric::connected));
-    }
-    metrics
-}
 
 /// The minimum, median and maximum of one metric over several runs.
 #[derive(Clone, Copy, Debug, Serialize)]

@@ -8,8 +8,10 @@ use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::console::{format_conclusion, print, timestamp};
-use crate::check::Results;
+use eddy_harness::tools::terminal::print;
+use jiff::ZonedDateTime;
+
+use crate::check::{Results, Verdict};
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(false);
 
@@ -38,4 +40,24 @@ pub fn log(level: &str, text: &str) {
 /// Prints the last part of the output: the results and the verdict.
 pub fn print_conclusion(results: &Results) {
     log("INFO", &format_conclusion(results));
+}
+
+/// Formats the end of the log as Maelstrom does: the results map, and then the verdict on the last line.
+pub fn format_conclusion(results: &Results) -> String {
+    format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
+}
+
+pub fn timestamp() -> String {
+    ZonedDateTime::now()
+        .strftime("%Y-%m-%d %H:%M:%S,%3f")
+        .to_string()
+}
+
+/// Returns the line that Maelstrom prints last for this verdict. Users' scripts search for this line.
+pub fn verdict_line(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Valid => "Everything looks good! ヽ(‘ー`)ノ",
+        Verdict::Invalid => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻",
+        Verdict::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
+    }
 }

@@ -4,8 +4,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
-use super::as_maelstrom;
-use super::summary::verdict_line;
+use super::as_maelstrom::{self, format_conclusion, timestamp};
 use crate::check::Results;
 use crate::history::{Kind, Operation};
 use crate::spec::Verbosity;
@@ -21,7 +20,6 @@ use eddy_harness::tools::terminal::escaped;
 pub(crate) use eddy_harness::tools::terminal::print;
 use eddy_harness::tools::text::counted;
 use indicatif::ProgressBar;
-use jiff::ZonedDateTime;
 
 /// A history is *large* if it has at least this many entries. Checking and writing a large history takes seconds.
 const LARGE_HISTORY_ENTRIES: usize = 200_000;
@@ -47,11 +45,6 @@ pub fn stale_link_warning(path: &Path) -> Option<String> {
 /// Prints sentences and commands, wrapped if standard output is a terminal.
 pub fn print_fitted(text: &str) {
     print(&Stream::Stdout.fit(text));
-}
-
-/// Formats the end of the log as Maelstrom does: the results map, and then the verdict on the last line.
-pub fn format_conclusion(results: &Results) -> String {
-    format!("{results:#}\n\n\n{}", verdict_line(results.verdict()))
 }
 
 /// Reports the progress of a run on standard error, as log lines or a progress bar. Also writes the log lines to
@@ -239,12 +232,6 @@ impl Console {
         bar.set_position(elapsed.as_secs());
         bar.set_message(message);
     }
-}
-
-pub fn timestamp() -> String {
-    ZonedDateTime::now()
-        .strftime("%Y-%m-%d %H:%M:%S,%3f")
-        .to_string()
 }
 
 impl Observer for Console {

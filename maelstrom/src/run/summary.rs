@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::FinishedRun;
-use super::as_maelstrom;
+use super::as_maelstrom::{self, verdict_line};
 use super::console::print;
 use super::details::rest_of_exchange;
 use super::last_screen::{LastScreen, Line, joined};
@@ -17,9 +17,8 @@ use crate::stored::{Disagreement, describe_slowest_value};
 use crate::table::{LINE_WIDTH, wrap_text};
 use eddy_harness::analysis::ending::{Conclusion, Ending, proofs};
 use eddy_harness::analysis::explanation::warning_with_operation;
-use eddy_harness::run::store::{
-    MESSAGES_FILE, NET_JOURNAL, RunSummary, connected_latency, stable_latency, value_at,
-};
+use eddy_harness::check::lookup::{connected_latency, stable_latency, value_at};
+use eddy_harness::run::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary};
 use eddy_harness::tools::screen::Stream;
 use eddy_harness::tools::stacks::Stacks;
 use eddy_harness::tools::stderr::eprint_line;
@@ -497,15 +496,6 @@ pub fn verdict_lines(
         bug.kind.label()
     );
     (Some(notice), line.to_owned())
-}
-
-/// Returns the line that Maelstrom prints last for this verdict. Users' scripts search for this line.
-pub fn verdict_line(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Valid => "Everything looks good! ヽ(‘ー`)ノ",
-        Verdict::Invalid => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻",
-        Verdict::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
-    }
 }
 
 fn verdict_color(verdict: Verdict) -> Color {

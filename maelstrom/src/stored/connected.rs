@@ -1,6 +1,7 @@
 //! Measures the connected latency of a run whose results lack it: a run of Maelstrom, or of an earlier Eddy.
 
-use eddy_harness::run::store::{RunDirectory, RunRecord, value_at};
+use eddy_harness::check::lookup::value_at;
+use eddy_harness::run::store::{RunDirectory, RunRecord};
 
 use crate::check::{self, staleness};
 use crate::edn::Value;

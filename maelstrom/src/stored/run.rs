@@ -4,8 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use eddy_harness::check::lookup::value_at;
 use eddy_harness::run::store::{
-    INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
+    INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers,
 };
 use eddy_harness::tools::limits::STORED_FILE_BYTES;
 

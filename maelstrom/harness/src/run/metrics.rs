@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::edn::Value;
 use crate::history::History;
 use crate::run::check::Verdict;
-use crate::run::store::{connected_latency, stable_latency, value_at};
+use crate::run::check::lookup::{connected_latency, stable_latency, value_at};
 
 /// A metric of a run. A test suite may set a target for each metric.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]

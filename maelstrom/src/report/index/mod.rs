@@ -7,11 +7,9 @@ mod unsuccessful;
 
 use eddy_harness::analysis::ending::{Conclusion, Ending};
 use eddy_harness::analysis::explanation::Explanation;
+use eddy_harness::check::lookup::{connected_latency, stable_latency, value_at};
 use eddy_harness::cluster::trace::latencies as latency_chart;
-use eddy_harness::run::store::{
-    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, connected_latency, stable_latency,
-    value_at,
-};
+use eddy_harness::run::store::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY};
 use eddy_harness::tools::text::rounded;
 use maud::{Markup, PreEscaped, html};
 

@@ -23,11 +23,6 @@ const INSTALLER_PATH: &str = "maelstrom/install-upstream";
 /// The oldest version of Java that can run Maelstrom.
 const JAVA_VERSION_MIN: u32 = 11;
 
-/// The advice to print if Maelstrom is not installed.
-pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, unpack it, and name its directory \
-     or its script with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
-     Or use Eddy instead with BENCH=eddy or --bench eddy";
-
 /// The environment variable that disables the check for required tools. It is meant for launchers that bring their own
 /// tools, such as a script that runs Maelstrom in a container.
 const SKIP_CHECKS_VAR: &str = "MAELSTROM_SKIP_CHECKS";

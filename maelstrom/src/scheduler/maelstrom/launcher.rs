@@ -10,8 +10,12 @@ use anyhow::{Result, bail};
 use eddy_harness::cluster::host::is_executable;
 use eddy_harness::tools::text::list;
 
-use super::INSTALL_ADVICE;
 use crate::spec::shell_quote;
+
+/// The advice to print if Maelstrom is not installed.
+pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, unpack it, and name its directory \
+     or its script with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
+     Or use Eddy instead with BENCH=eddy or --bench eddy";
 
 /// The launchers that a directory may hold, best first. The last is that of a release that was unpacked there.
 const LAUNCHERS: [&str; 4] = [

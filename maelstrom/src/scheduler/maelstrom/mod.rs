@@ -51,7 +51,8 @@ use crate::stored::{
 pub(super) use data_dir::DataDir;
 pub(super) use estimate::{Estimate, format_roughly, total_s};
 pub(super) use faults::{is_installed_fault, is_released_fault};
-pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
+pub(super) use installation::{Maelstrom, Origin};
+pub(super) use launcher::INSTALL_ADVICE;
 pub(super) use version::newer_version_needed;
 
 use transcript::{TEST_STARTED_LINE, Transcript};

@@ -1,7 +1,6 @@
 //! Draws operations as a text timeline, with one bar per operation.
 
 use std::fmt::Write;
-use std::time::Duration;
 
 use super::register::KeyHistory;
 use super::window::Window;
@@ -52,9 +51,4 @@ pub(super) fn draw_timeline(
         .expect("writing to a string cannot fail");
     }
     text
-}
-
-/// Formats a duration as a number of milliseconds, such as `12.900 ms`.
-pub(super) fn format_millis(time: Duration) -> String {
-    format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

@@ -11,10 +11,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::drawing::{draw_timeline, format_millis};
+use super::drawing::draw_timeline;
 use super::model::{RegisterOp, Symbol};
 use super::overwritten::StaleReadProof;
-use super::register::KeyHistory;
+use super::register::{KeyHistory, format_millis};
 use super::unique_writes::{Precedes, Reason, Violation};
 use super::window::{self, Window};
 use crate::edn::Value;

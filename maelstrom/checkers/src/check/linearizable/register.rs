@@ -1,8 +1,9 @@
 //! Splits a history by key, and treats each key as a register. Converts the operations on each key
 //! into *calls*, which are the input of the linearizability search.
 
+use std::time::Duration;
+
 use super::Options;
-use super::drawing::format_millis;
 use super::model::{RegisterOp, Symbol};
 use super::problem::Call;
 use crate::check::interner::Interner;
@@ -206,4 +207,9 @@ impl<'a> KeyHistory<'a> {
             self.format_process_and_time(call)
         )
     }
+}
+
+/// Formats a duration as a number of milliseconds, such as `12.900 ms`.
+pub(super) fn format_millis(time: Duration) -> String {
+    format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

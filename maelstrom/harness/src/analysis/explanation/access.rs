@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::budget::Budget;
-use super::layout::Payload;
+use super::layout::{Payload, key_text};
 use crate::cluster::trace::{EndpointRole, MessageTable, role};
 
 /// The error code that a service returns for a read of a key that does not exist.
@@ -38,11 +38,6 @@ impl Access {
             data: self.value.clone(),
         }
     }
-}
-
-/// Returns a key as text. A node may turn a numeric key into a string.
-pub(super) fn key_text(key: &Json) -> String {
-    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
 /// Returns one list of accesses for each combination of service and key. Each list is in the order in which the service

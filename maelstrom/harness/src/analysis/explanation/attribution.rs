@@ -2,11 +2,17 @@
 
 use std::time::Duration;
 
+use super::Evidence;
 use super::draft::{Diagnosis, Draft};
-use super::stall::STALL_ANOMALIES;
-use super::{Evidence, MISSING_VALUE_ANOMALIES};
+use crate::analysis::ending::MISSING_VALUE_ANOMALIES;
 use crate::cluster::net::{Fate, Intervention};
 use crate::cluster::trace::{FaultInterval, MessageRow};
+
+/// The anomalies of a cluster that makes no progress.
+const STALL_ANOMALIES: [&str; 2] = [FAILED_REQUESTS, MISSING_VALUES];
+
+pub(super) const FAILED_REQUESTS: &str = "failed-requests";
+pub(super) const MISSING_VALUES: &str = "missing-values";
 
 macro_rules! causes {
     ($($variant:ident = $name:literal,)*) => {

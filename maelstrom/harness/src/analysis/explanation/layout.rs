@@ -5,7 +5,6 @@
 
 use serde_json::Value as Json;
 
-use super::access::key_text;
 use super::records::Records;
 use crate::cluster::trace::{MessageRow, scalars};
 use crate::edn::Value;
@@ -154,4 +153,9 @@ pub(super) fn pairs(data: &Json) -> Vec<[&Json; 2]> {
             .collect(),
         _ => Vec::new(),
     }
+}
+
+/// Returns a key as text. A node may turn a numeric key into a string.
+pub(super) fn key_text(key: &Json) -> String {
+    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }

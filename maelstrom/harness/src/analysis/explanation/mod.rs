@@ -69,7 +69,6 @@ pub use replayer::Replay;
 pub use replayer::Replayer;
 pub(crate) use results::{WholeRun, has_problem};
 pub use spread::{Receipt, Spread};
-pub use stall::MISSING_VALUE_ANOMALIES;
 
 use self::anomaly::Anomaly;
 use self::attribution::{Attribution, Cause};

@@ -4,10 +4,8 @@ use super::attribution::Cause;
 use super::draft::Diagnosis;
 use super::onset::cited_operation;
 use super::records::Records;
-use super::{
-    Evidence, Explanation, MISSING_VALUE_ANOMALIES, Picture, Replayer, commit, conflict, crash,
-    exchange, stall,
-};
+use super::{Evidence, Explanation, Picture, Replayer, commit, conflict, crash, exchange, stall};
+use crate::analysis::ending::MISSING_VALUE_ANOMALIES;
 use crate::cluster::trace::{Log, MessageTable, Stall, StateLog, Symptom};
 use crate::history::History;
 use crate::run::check::set_full::SetAnalysis;

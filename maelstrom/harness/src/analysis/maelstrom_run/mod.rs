@@ -27,7 +27,8 @@ use crate::cluster::trace::{MessageTable, fault_intervals};
 use crate::edn::Value;
 use crate::history::{History, Kind};
 use crate::run::audits::audit_history;
-use crate::run::store::{IgnoredNode, NET_JOURNAL, RunDirectory, RunState, value_at};
+use crate::run::check::lookup::value_at;
+use crate::run::store::{IgnoredNode, NET_JOURNAL, RunDirectory, RunState};
 use crate::run::warning::Warning;
 use crate::run::workload::{AnyWorkload, DataModel, Settings, Workload, Workloads};
 

@@ -3,20 +3,13 @@
 
 use anyhow::{Result, bail};
 
-use super::{Body, InFlight, Net};
+use super::message::size_in_memory;
+use super::{InFlight, Net};
 use crate::tools::limits::BACKLOG_BYTES;
-
-/// The memory that a queued message needs in addition to its body. This covers the envelope (the message's metadata)
-/// and unused capacity in the queue.
-const OVERHEAD_BYTES: usize = 128;
 
 /// The backlog is measured each time this many bytes have been sent. A measurement visits every queued message, so the
 /// interval is large: an eighth of `BACKLOG_BYTES`.
 const MEASUREMENT_INTERVAL_BYTES: usize = BACKLOG_BYTES.get() as usize / 8;
-
-pub(super) fn size_in_memory(body: &Body) -> usize {
-    body.len() + OVERHEAD_BYTES
-}
 
 impl Net {
     /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. The backlog is measured only once per
@@ -46,6 +39,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::cluster::net::Body;
     use crate::cluster::net::{Latency, Recording, Role};
     use crate::tools::seed::Seed;
 

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use super::backlog::size_in_memory;
-use super::message::Message;
+use super::message::{Message, size_in_memory};
 
 /// The memory limit for stored messages. Beyond this limit, the oldest messages are discarded. For comparison, the
 /// dropped messages of a three-node Raft cluster add up to about 200 kB per minute. If nodes gossip their whole state,

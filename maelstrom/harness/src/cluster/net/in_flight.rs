@@ -13,8 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::backlog::size_in_memory;
-use super::message::Message;
+use super::message::{Message, size_in_memory};
 
 /// The messages in flight between servers. Clones share the same messages.
 ///

@@ -11,6 +11,10 @@ use serde_json::value::RawValue;
 use super::CausalPast;
 use crate::edn::{json_text, write_fields};
 
+/// The memory that a queued message needs in addition to its body. This covers the envelope (the message's metadata)
+/// and unused capacity in the queue.
+const OVERHEAD_BYTES: usize = 128;
+
 /// The ID of a network endpoint. An endpoint is a node, a service or a client. Nodes have the lowest IDs, so node *i*
 /// is endpoint *i*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -244,6 +248,10 @@ fn non_object_error(line: &str) -> String {
         Ok(_) => "a message must be an object".to_owned(),
         Err(error) => invalid_json_error(line, &error.to_string()),
     }
+}
+
+pub(super) fn size_in_memory(body: &Body) -> usize {
+    body.len() + OVERHEAD_BYTES
 }
 
 #[cfg(test)]

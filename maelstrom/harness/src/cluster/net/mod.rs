@@ -50,8 +50,7 @@ pub use intervention::Intervention;
 pub use journal::{Counts, Event, EventKind, Journal, Recording, Traffic};
 pub use latency::{Distribution, Latency};
 pub(crate) use message::is_reply;
-pub use message::{Body, EndpointId, Message};
-pub use message::{body_text, parse_line, with_escapes};
+pub use message::{Body, EndpointId, Message, body_text, parse_line, with_escapes};
 pub(crate) use message_log::MemoryLog;
 pub use message_log::{Fate, MessageLog};
 
@@ -284,7 +283,7 @@ impl Net {
         [src, dest]: [EndpointId; 2],
         body: Body,
     ) -> u64 {
-        self.unmeasured_bytes += backlog::size_in_memory(&body);
+        self.unmeasured_bytes += message::size_in_memory(&body);
         let id = self.next_id;
         let past = &mut self.endpoints[writer.index()].causal_past;
         if let Some(operation) = operation {

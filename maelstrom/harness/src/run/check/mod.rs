@@ -6,6 +6,8 @@ pub mod evidence;
 pub(crate) mod exchange;
 pub(crate) mod explanation;
 mod guard;
+#[doc(hidden)]
+pub mod lookup;
 mod nodes;
 pub mod results;
 pub mod set_full;

@@ -8,14 +8,13 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value as Json, json};
 
+use super::error_replies::error_warning;
 use super::quote::quote;
-use super::replies::describe_unmatched;
-use super::workers::error_warning;
 use super::{Runner, earliest};
 use crate::cluster::net::{Body, EndpointId, Message, Role, body_text};
 use crate::edn::{is_json_integer, json_text, parse_json};
-use crate::run::warning::WarningKind;
-use crate::run::workload::{Fields, Malformed, check_type};
+use crate::run::warning::{WarningKind, short_excerpt};
+use crate::run::workload::{Fields, Malformed, Rules, check_type};
 
 /// A request that is waiting for its reply.
 pub(super) struct Call {
@@ -202,6 +201,16 @@ pub(crate) enum CallOutcome {
     Error(Json, String),
     /// No reply arrived before the deadline.
     Timeout,
+}
+
+impl CallOutcome {
+    /// Returns a warning if the outcome is an error that a correct node would not send.
+    pub(super) fn error_warning(&self, request_type: &str, rules: &Rules) -> Option<String> {
+        let CallOutcome::Error(code, text) = self else {
+            return None;
+        };
+        error_warning(code, text, request_type, rules)
+    }
 }
 
 impl CallOutcome {
@@ -535,8 +544,7 @@ impl Runner<'_> {
                 result
             }
             Purpose::Recorded { .. } => {
-                if let Some(text) =
-                    error_warning(&outcome, call.request_type(), &self.workers.rules)
+                if let Some(text) = outcome.error_warning(call.request_type(), &self.workers.rules)
                 {
                     self.warn_about(EndpointId::of_node(node), WarningKind::ErrorReply, &text);
                 }
@@ -577,4 +585,26 @@ impl Runner<'_> {
             Purpose::Notification | Purpose::Operation(_) => Ok(()),
         }
     }
+}
+
+/// Describes a message whose `in_reply_to` does not name the request that its client waits for.
+fn describe_unmatched(call: &Call, body: &Json) -> String {
+    let actual = match &body["in_reply_to"] {
+        Json::Null => "missing".to_owned(),
+        id => {
+            let type_name = match id {
+                Json::String(_) => "the string ",
+                id if id.is_f64() => "the float ",
+                id if is_json_integer(id) => "the integer ",
+                _ => "",
+            };
+            format!("{type_name}{}", short_excerpt(&json_text(id)))
+        }
+    };
+    format!(
+        "a message that does not answer the pending {} request (in_reply_to is {actual}, expected the integer {}): {}",
+        call.request_type(),
+        call.msg_id,
+        quote(&body_text(body))
+    )
 }

@@ -14,6 +14,7 @@
 
 mod calls;
 mod diagnosis;
+mod error_replies;
 mod messages;
 mod nodes;
 mod quote;

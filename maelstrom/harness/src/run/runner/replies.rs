@@ -12,8 +12,7 @@ use super::Runner;
 use super::calls::Call;
 use super::quote::{PROBLEM_CHARS_MAX, quote};
 use crate::cluster::net::body_text;
-use crate::edn::{is_json_integer, json_text};
-use crate::run::warning::{Warning, WarningKind, format_seconds, short_excerpt};
+use crate::run::warning::{Warning, WarningKind, format_seconds};
 use crate::run::workload::{Malformed, RequestSpec};
 use crate::tools::text::{counted, list, shortened};
 
@@ -143,26 +142,4 @@ impl Runner<'_> {
             .find(|spec| spec.request["type"] == call.request_type())?;
         spec.reply.is_object().then(|| spec.reply.clone())
     }
-}
-
-/// Describes a message whose `in_reply_to` does not name the request that its client waits for.
-pub(super) fn describe_unmatched(call: &Call, body: &Json) -> String {
-    let actual = match &body["in_reply_to"] {
-        Json::Null => "missing".to_owned(),
-        id => {
-            let type_name = match id {
-                Json::String(_) => "the string ",
-                id if id.is_f64() => "the float ",
-                id if is_json_integer(id) => "the integer ",
-                _ => "",
-            };
-            format!("{type_name}{}", short_excerpt(&json_text(id)))
-        }
-    };
-    format!(
-        "a message that does not answer the pending {} request (in_reply_to is {actual}, expected the integer {}): {}",
-        call.request_type(),
-        call.msg_id,
-        quote(&body_text(body))
-    )
 }

@@ -10,7 +10,7 @@ use glomers::ErrorCode;
 
 use super::Runner;
 use super::calls::{Call, CallOutcome, Purpose};
-use super::diagnosis::excerpt;
+use super::error_replies::{UNKNOWN_CODE, error_name};
 use super::quote::quote;
 use crate::cluster::generator::Invocation;
 use crate::cluster::net::EndpointId;
@@ -23,9 +23,6 @@ use crate::run::workload::{Client, Rules, Settings, Step};
 
 /// The exception class that Maelstrom reports for any client error.
 const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
-
-/// The placeholder for an error code that is not a 64-bit integer.
-const UNKNOWN_CODE: i64 = -1;
 
 /// A series of operations that one client performs outside the workload's generator.
 pub(crate) trait Task {
@@ -203,7 +200,7 @@ impl Runner<'_> {
             .invocation
             .as_ref()
             .expect("an answer belongs to an operation");
-        let error_warning = error_warning(&outcome, call.request_type(), rules);
+        let error_warning = outcome.error_warning(call.request_type(), rules);
         // After a timeout or an indefinite error, the outcome is normally unknown (`info`). But `rules.idempotent`
         // lists the operations that have no side effects, such as reads. They can safely be recorded as failed.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
@@ -372,73 +369,6 @@ impl Completion {
         Completion {
             exception: Some(Value::map(fields)),
             ..Completion::failure(invocation, Kind::Info, error)
-        }
-    }
-}
-
-/// Returns a warning about an error reply, or `None` if a correct node could also send this error. For example,
-/// `temporarily-unavailable` causes no warning.
-pub(super) fn error_warning(
-    outcome: &CallOutcome,
-    request_type: &str,
-    rules: &Rules,
-) -> Option<String> {
-    let CallOutcome::Error(code, text) = outcome else {
-        return None;
-    };
-    let code = code.as_i64()?;
-    let error_code = ErrorCode::from(code);
-    let is_expected = match error_code {
-        ErrorCode::Timeout | ErrorCode::TemporarilyUnavailable | ErrorCode::Abort => true,
-        ErrorCode::KeyDoesNotExist
-        | ErrorCode::KeyAlreadyExists
-        | ErrorCode::PreconditionFailed
-        | ErrorCode::TxnConflict => rules.handles_errors,
-        _ => false,
-    };
-    let name = error_name(error_code);
-    let text = excerpt(text);
-    (!is_expected).then(|| format!("error {code} ({name}) in answer to {request_type}: {text}"))
-}
-
-/// Returns the name under which an error code appears in a history, such as `key-does-not-exist`.
-fn error_name(code: ErrorCode) -> String {
-    if let ErrorCode::Other(_) = code {
-        return "unknown".to_owned();
-    }
-    let mut name = String::new();
-    for c in format!("{code:?}").chars() {
-        if c.is_ascii_uppercase() && !name.is_empty() {
-            name.push('-');
-        }
-        name.push(c.to_ascii_lowercase());
-    }
-    name
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn error_names_match_maelstrom() {
-        let names = [
-            (0, "timeout"),
-            (1, "node-not-found"),
-            (10, "not-supported"),
-            (11, "temporarily-unavailable"),
-            (12, "malformed-request"),
-            (13, "crash"),
-            (14, "abort"),
-            (20, "key-does-not-exist"),
-            (21, "key-already-exists"),
-            (22, "precondition-failed"),
-            (30, "txn-conflict"),
-            (UNKNOWN_CODE, "unknown"),
-            (31, "unknown"),
-        ];
-        for (code, name) in names {
-            assert_eq!(error_name(code.into()), name);
         }
     }
 }

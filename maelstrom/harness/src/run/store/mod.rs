@@ -13,9 +13,9 @@
 //! Every read of broadcast and g-set returns the whole set, so their histories grow with the square of the run's
 //! length. Most of a long run is `history.edn` and `history.txt`.
 
+mod failed_checkers;
 mod files;
 mod links;
-mod lookup;
 mod pages;
 mod reading;
 mod record;
@@ -43,9 +43,8 @@ use crate::cluster::trace::{LogLine, RecoveryRecord, StateReport};
 use crate::history::{History, Operation};
 use crate::run::check::Results;
 
+pub use failed_checkers::failed_checkers;
 pub use links::is_copied_link;
-pub(crate) use lookup::anomalies;
-pub use lookup::{connected_latency, failed_checkers, stable_latency, value_at};
 pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 #[doc(hidden)]

@@ -9,11 +9,12 @@ use anyhow::{Context, Result, bail};
 
 use super::{
     EDDY_LOG_FILE, FAILURE_FILE, INTERRUPTED_REASON, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE,
-    RunDirectory, RunRecord, RunState, STATES_FILE, files, upstream, value_at,
+    RunDirectory, RunRecord, RunState, STATES_FILE, files, upstream,
 };
 use crate::cluster::trace::{Log, RecoveryRecord, StateLog};
 use crate::edn::{self, Value};
 use crate::history::{self, History};
+use crate::run::check::lookup::value_at;
 use crate::run::warning::{RecoveryObservation, Warning, WarningKind};
 use crate::tools::json_error;
 use crate::tools::limits::STORED_FILE_BYTES;

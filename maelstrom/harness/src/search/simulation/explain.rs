@@ -1,6 +1,6 @@
 //! Explains a simulated run by listing its important events.
 
-use super::shrink::Replay;
+use super::closure::Replay;
 use super::{Reduction, Run, closure};
 use crate::analysis::explanation::{Explanation, Replayer};
 use crate::run::store::RunSummary;

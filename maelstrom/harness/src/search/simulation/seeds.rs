@@ -18,13 +18,13 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
+use super::env::number_from_env;
 use super::parallel::find_on_all_cores;
 use super::reduction::Reduction;
 use super::scenario::{Failure, NONDETERMINISM_HINT, ScenarioReporter};
 use super::shard::Shard;
-use super::shrink;
 use super::tally::{self, SeedRecord, Totals};
-use super::{closure, watchdog};
+use super::{closure, shrink, watchdog};
 use crate::tools::panics;
 use crate::tools::seed::Seed;
 
@@ -187,20 +187,6 @@ fn run_seeds(
         })
     });
     (totals.into_inner().expect(NOT_POISONED), failed_seed)
-}
-
-/// Parses an environment variable as a number. Returns `None` if the variable is unset, and panics if it is malformed.
-pub(super) fn number_from_env(name: &str) -> Option<u64> {
-    try_number_from_env(name).unwrap_or_else(|error| panic!("{error}"))
-}
-
-/// Like `number_from_env`, but returns an error instead of panicking.
-pub(super) fn try_number_from_env(name: &str) -> Result<Option<u64>, String> {
-    let parse = |text: String| {
-        text.parse()
-            .map_err(|_| format!("{name} must be a number, not {text}"))
-    };
-    std::env::var(name).ok().map(parse).transpose()
 }
 
 #[cfg(test)]

@@ -21,11 +21,11 @@ use super::analysis::{Anomalies, RequestedModels, TxnAnalysis, find_cycles};
 use super::explain::DataType;
 use super::graph::{Access, Dependencies, Link, Node, Relation};
 use super::lost_update;
-use super::transaction::Transactions;
+use super::transaction::{MicroOp, Transaction, Transactions};
 use crate::check::CheckerError;
 use crate::edn::Value;
 use crate::history::History;
-use versions::{Versions, external_reads, external_writes};
+use versions::Versions;
 
 /// Checks the `txn` operations of a history against consistency models. The model names are the
 /// same as for Maelstrom's `--consistency-models` option.
@@ -134,4 +134,20 @@ impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
             }
         }
     }
+}
+
+/// Returns a transaction's external reads: reads of keys that the transaction has not accessed
+/// before. Each read is paired with its position in the transaction.
+fn external_reads<'a, 'h>(
+    txn: &'a Transaction<'h>,
+) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
+    txn.reads().filter(|(_, read)| read.is_external)
+}
+
+/// Returns a transaction's external writes: its last write to each key. Each write is paired with
+/// its position in the transaction.
+fn external_writes<'a, 'h>(
+    txn: &'a Transaction<'h>,
+) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
+    txn.writes().filter(|(_, write)| write.is_external)
 }

@@ -5,7 +5,7 @@
 //! same register, and let T1 complete before T2 begins. Then every version that T2 reads or writes
 //! is at least as new as the last version that T1 read or wrote.
 
-use super::versions::{external_reads, external_writes};
+use super::{external_reads, external_writes};
 use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;

@@ -3,32 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use super::recency;
+use super::{external_reads, external_writes, recency};
 use crate::check::interner::Interner;
 use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::components::Components;
 use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
-use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
+use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 use crate::history::describe_key;
-
-/// Returns a transaction's external reads: reads of keys that the transaction has not accessed
-/// before. Each read is paired with its position in the transaction.
-pub fn external_reads<'a, 'h>(
-    txn: &'a Transaction<'h>,
-) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
-    txn.reads().filter(|(_, read)| read.is_external)
-}
-
-/// Returns a transaction's external writes: its last write to each key. Each write is paired with
-/// its position in the transaction.
-pub fn external_writes<'a, 'h>(
-    txn: &'a Transaction<'h>,
-) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
-    txn.writes().filter(|(_, write)| write.is_external)
-}
 
 /// A list of either the reads or the writes of one key. Each element pairs a version with an
 /// `Access`, which identifies a transaction and a position within that transaction.

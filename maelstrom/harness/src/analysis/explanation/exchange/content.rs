@@ -1,8 +1,7 @@
 //! Finds out which of the clients' keys and values a message has, in any protocol.
 
 use super::activity::{Activity, Item, Step};
-use crate::analysis::explanation::access::key_text;
-use crate::analysis::explanation::layout::pairs;
+use crate::analysis::explanation::layout::{key_text, pairs};
 use crate::analysis::explanation::records::Row;
 use crate::cluster::trace::scalars;
 use crate::edn::Value;

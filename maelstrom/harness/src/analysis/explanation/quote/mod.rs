@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::access::key_text;
-use super::layout::{entries, pairs};
+use super::layout::{entries, key_text, pairs};
 use super::phrases::Subject;
 use crate::cluster::trace::{MessageRow, MessageTable, scalars};
 use crate::edn::Value;

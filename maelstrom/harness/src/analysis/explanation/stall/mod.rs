@@ -12,7 +12,7 @@ mod silence;
 mod timeouts;
 mod wait;
 
-use super::attribution::{Attribution, Cause};
+use super::attribution::{Attribution, Cause, FAILED_REQUESTS, MISSING_VALUES};
 use super::draft::{Diagnosis, Draft};
 use super::onset::{DELAY_MAX, Service};
 use super::records::{Records, to_history_time};
@@ -23,16 +23,6 @@ use crate::run::warning::Warning;
 use silence::Unanswered;
 pub(super) use timeouts::explain_timeouts;
 use wait::Wait;
-
-/// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not
-/// arrived yet. Set workloads report `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports
-/// `unseen`.
-pub const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
-
-/// The anomalies of a cluster that makes no progress.
-pub(super) const STALL_ANOMALIES: [&str; 2] = [FAILED_REQUESTS, MISSING_VALUES];
-const FAILED_REQUESTS: &str = "failed-requests";
-const MISSING_VALUES: &str = "missing-values";
 
 /// Explains a wait of the recovery check that failed.
 pub(super) fn explain_stall(

@@ -6,7 +6,8 @@ use serde_json::Value as Json;
 
 use super::{Attribution, Cause, Draft, Wait};
 use crate::analysis::explanation::Tone;
-use crate::analysis::explanation::access::{Access, key_text};
+use crate::analysis::explanation::access::Access;
+use crate::analysis::explanation::layout::key_text;
 use crate::analysis::explanation::records::{Records, to_history_time};
 use crate::analysis::explanation::story::add_access;
 use crate::cluster::trace::MessageRow;

@@ -22,7 +22,7 @@ use super::{Analysis, Breach, Contradiction, Finding, Timeouts, VALID_IN_EDDY, V
 use crate::cluster::trace::{LogLine, adversary_moves};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
-use crate::run::store::anomalies;
+use crate::run::check::lookup::anomalies;
 use crate::run::warning::RecoveryObservation;
 use crate::run::workload::{Settings, Workload};
 

@@ -18,9 +18,9 @@ use super::step::{self, Step};
 use super::trace::{Continuation, EndReason, Strategy, Trace};
 use super::tree::{Task, extend_tree};
 use super::{Explored, Order, Scope};
+use crate::search::simulation::env::number_from_env;
 use crate::search::simulation::parallel::on_each_core;
 use crate::search::simulation::scenario::{NONDETERMINISM_HINT, ScenarioReporter};
-use crate::search::simulation::seeds::number_from_env;
 use crate::search::simulation::shard::Shard;
 
 /// A search can be split into shards, which run on separate machines. The hash of a schedule's first few steps

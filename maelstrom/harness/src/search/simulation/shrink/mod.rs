@@ -21,6 +21,7 @@ mod search;
 
 use anyhow::Result;
 
+use super::closure::Replay;
 use super::explain::{explanation_of, replay_and_explain};
 use super::reduction::Reduction;
 use super::{Run, closure};
@@ -30,9 +31,6 @@ pub use search::{Shrunk, shrink_replays};
 /// its number of operations. The environment variable `EDDY_SHRINK` overrides this default.
 const DEFAULT_BUDGET: u64 = 60;
 
-/// A function that applies a reduction to a deterministic run, and executes the reduced run.
-pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
-
 /// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. A budget of 0 disables
 /// shrinking.
 ///
@@ -40,7 +38,7 @@ pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
 ///
 /// Returns an error if the variable is not a number.
 pub fn shrink_budget() -> Result<u64, String> {
-    Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
+    Ok(super::env::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
 /// Shrinks a failing run, and stores the smallest run under `EDDY_REPORT_DIR` (default: `store`). Returns the lines of
