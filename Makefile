@@ -109,8 +109,12 @@ check-%: ## Checks format, lints and tests of one package, such as broadcast or 
 	$(RUN_TESTS) -p $* -- --include-ignored --skip _on_demand
 
 .PHONY: examples
-examples: ## Runs the tests of examples/, which are projects of their own
+examples: ## Runs the tests of examples/ and of the Rust starter, which are projects of their own
 	$(CARGO) test --manifest-path examples/bank/Cargo.toml --target-dir $(call built)/examples --locked
+	$(BUILD_TESTED_PROGRAMS)
+	place=$$(mktemp -d) && trap 'rm -rf "$$place"' EXIT && \
+		$(call built,debug)/eddy new --lang rust --glomers "$$PWD" "$$place/my-node" >/dev/null && \
+		$(CARGO) test --manifest-path "$$place/my-node/Cargo.toml" --target-dir $(call built)/examples
 
 .PHONY: lint
 lint: ## Checks format and lints

@@ -20,7 +20,7 @@ jobs:
       # Stages that share a build share a job.
       matrix:
         stages: >-
-          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests sim"]') }}
+          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests examples sim"]') }}
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
