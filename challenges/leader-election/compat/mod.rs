@@ -1,5 +1,6 @@
 //! Released items that dependent crates still use. Neither the lesson nor the binary does.
 
+#[path = "../../orders/src/hardened/primary/election.rs"]
 pub mod bully;
 mod first_live;
 mod node;

@@ -3,6 +3,7 @@
 //! [`Orders`] runs the hardened solution's node on Raft, on primary-backup replication, or without replication.
 
 mod one_node;
+#[path = "../src/hardened/primary/mod.rs"]
 pub mod primary;
 
 use std::collections::BTreeMap;

@@ -1,5 +1,6 @@
 //! Each [`Step`](node::Step) delegates to its program in `src/programs/`.
 
+#[path = "../../../../maelstrom/harness/tests/mutants/g_counter/node.rs"]
 pub mod node;
 
 #[doc(hidden)]
