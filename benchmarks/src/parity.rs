@@ -2,7 +2,7 @@
 //! same number of messages per operation.
 
 use anyhow::{Result, ensure};
-use broadcast::Variant;
+use broadcast::{Strategy, Windows};
 use eddy::Test;
 use eddy::check::Verdict;
 use eddy::net::Latency;
@@ -20,13 +20,13 @@ use crate::program_path;
 ///
 /// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
 pub fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
-    for (name, variant) in [("tree", Variant::Tree), ("hardened", Variant::Rounds)] {
+    for (name, strategy) in [("tree", Strategy::Tree), ("hardened", Strategy::Hardened)] {
         let mut percent_differences = Vec::new();
         for seed in 0..u64::from(seed_count) {
             let real_time_test =
                 broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
-            let simulated_test =
-                broadcast_test(seed).simulated(move |cx: &Context| variant.node(cx));
+            let simulated_test = broadcast_test(seed)
+                .simulated(move |cx: &Context| strategy.node(cx, Windows::balanced()));
             let ratio = messages_per_op(real_time_test)? / messages_per_op(simulated_test)?;
             percent_differences.push(100.0 * (ratio - 1.0).abs());
         }

@@ -4,8 +4,7 @@
 
 use std::io::{self, Write, stdout};
 
-use broadcast::strategy::Strategy;
-use broadcast::{Broadcast, Windows};
+use broadcast::{Broadcast, Strategy, Windows};
 use eddy_harness::check::Verdict;
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
@@ -45,12 +44,14 @@ fn main() -> io::Result<()> {
         ("timed", Strategy::Timed),
     ];
     for (name, strategy) in lesson_steps {
-        let (fault_free, partitioned) =
-            measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
+        let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
+            strategy.node(cx, Windows::balanced())
+        });
         add_row(name, fault_free, partitioned)?;
     }
-    let (fault_free, partitioned) =
-        measure_with_and_without_partitions(|cx: &Context| Strategy::Simple.node(cx));
+    let (fault_free, partitioned) = measure_with_and_without_partitions(|cx: &Context| {
+        Strategy::Simple.node(cx, Windows::balanced())
+    });
     add_row("simple", fault_free, partitioned)?;
     // `Windows` limits how long a node may delay values in order to batch them.
     let batching_presets = [

@@ -55,49 +55,49 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "unique-ids",
             workload::UniqueIds,
-            steps_from_enum(THREE_NODES, |step: unique_ids::strategy::Strategy, cx| {
-                step.node(cx)
-            }),
+            steps_from_enum(THREE_NODES, |step: unique_ids::Strategy, cx| step.node(cx)),
         ),
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps_from_enum(FIVE_NODES, |step: broadcast::strategy::Strategy, cx| {
-                Ok(step.node(cx))
+            steps_from_enum(FIVE_NODES, |step: broadcast::Strategy, cx| {
+                Ok(step.node(cx, broadcast::Windows::balanced()))
             }),
         ),
         challenge(
             "g-counter",
             workload::GCounter,
-            steps_from_enum(THREE_NODES, |step: g_counter::strategy::Strategy, cx| {
-                Ok(step.node(cx))
+            steps_from_enum(THREE_NODES, |step: g_counter::Strategy, cx| {
+                Ok(step.node(cx, g_counter::Options::default()))
             }),
         ),
         challenge(
             "kafka",
             workload::Kafka,
-            steps_from_enum(THREE_NODES, |step: kafka::strategy::Strategy, cx| {
-                Ok(step.node(cx))
+            steps_from_enum(THREE_NODES, |step: kafka::Strategy, cx| {
+                step.node(cx, kafka::Settings::default())
             }),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps_from_enum(THREE_NODES, |step: txn_rw_register::Variant, cx| {
-                Ok(step.node(cx))
+            steps_from_enum(THREE_NODES, |step: txn_rw_register::Strategy, cx| {
+                Ok(step.node(cx, txn_rw_register::ROUND))
             }),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(
             "g-set",
             workload::GSet,
-            steps_from_enum(FIVE_NODES, |step: g_set::Strategy, cx| Ok(step.node(cx))),
+            steps_from_enum(FIVE_NODES, |step: g_set::Strategy, cx| {
+                Ok(step.node(cx, g_set::ROUND))
+            }),
         ),
         challenge(
             "pn-counter",
             workload::PnCounter,
             steps_from_enum(FIVE_NODES, |step: pn_counter::Strategy, cx| {
-                Ok(step.node(cx))
+                Ok(step.node(cx, pn_counter::ROUND))
             }),
         ),
         challenge("lin-kv", workload::LinKv, lin_kv_steps()),
@@ -116,7 +116,7 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "jobs",
             workload::Jobs,
-            steps_from_enum(FIVE_NODES, |step: jobs::Variant, cx| Ok(step.node(cx))),
+            steps_from_enum(FIVE_NODES, |step: jobs::Strategy, cx| Ok(step.node(cx))),
         )
         // With 100 ms per unit of work, an average job takes about a third of a second. Such slow jobs keep the number
         // of jobs in a run small.
@@ -224,22 +224,22 @@ fn lin_kv_steps() -> Vec<Step> {
 }
 
 fn list_append_steps() -> Vec<Step> {
-    use txn_list_append::{REQUEST_TIMEOUT, Variant};
+    use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-    steps_with_disks(THREE_NODES, |step: Variant, cx, disk| {
+    steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     })
 }
 
 fn leader_election_steps() -> Vec<Step> {
-    use leader_election::{Clock, Timing, Variant};
+    use leader_election::{Clock, Strategy, Timing};
 
     let setting = Setting {
         nodes: 5,
         ..THREE_NODES
     };
-    steps_with_disks(setting, |step: Variant, cx, disk| {
+    steps_with_disks(setting, |step: Strategy, cx, disk| {
         let clock = Clock::at_rate(1.0);
         step.node(cx, || Ok(disk), Timing::default(), clock)
     })
@@ -247,13 +247,13 @@ fn leader_election_steps() -> Vec<Step> {
 
 fn orders_steps() -> Vec<Step> {
     use orders::archive::MemoryFiles;
-    use orders::{Options, Variant};
+    use orders::{Options, Strategy};
 
     let setting = Setting {
         nodes: 5,
         ..THREE_NODES
     };
-    let steps = super::variants::<Variant>().map(|(strategy, name, summary)| {
+    let steps = super::variants::<Strategy>().map(|(strategy, name, summary)| {
         Step::with_node_factory(&name, &summary, setting, move || {
             let disks = Disks::new(SYNC_TIME);
             let files = MemoryFiles::new(SYNC_TIME);

@@ -246,7 +246,7 @@ fn hardened_solution_is_the_last_step_and_keeps_its_other_name() {
             json!([challenge.name, json!(step)["aliases"][0]])
         })
         .collect();
-    for released in [
+    for documented in [
         ["unique-ids", "incarnation"],
         ["broadcast", "rounds"],
         ["g-counter", "versions"],
@@ -260,7 +260,7 @@ fn hardened_solution_is_the_last_step_and_keeps_its_other_name() {
         ["orders", "sharded"],
         ["jobs", "best"],
     ] {
-        assert!(other_names.contains(&json!(released)), "{released:?}");
+        assert!(other_names.contains(&json!(documented)), "{documented:?}");
     }
 }
 
@@ -286,9 +286,9 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     }
     let fixed_output = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed_output.contains("Verdict: valid"), "{fixed_output}");
-    // `simple` is the name of both a step and a run. The step has the alias `small-raft`, which selects the run too.
-    let alias_output = replay(&folder, "small-raft", None).unwrap();
-    assert!(alias_output.contains("step simple"), "{alias_output}");
+    // `hardened` is the name of both a step and a run. The step has the alias `raft`, which selects the run too.
+    let alias_output = replay(&folder, "raft", None).unwrap();
+    assert!(alias_output.contains("step hardened"), "{alias_output}");
     let unknown_run_error = replay(&folder, "paxos", None).unwrap_err();
     assert!(
         unknown_run_error.contains("it has copies, "),
@@ -326,7 +326,7 @@ fn shrunk_attack_can_be_replayed_against_any_step() {
     // `figures` holds the run's metrics. The shrunk attack needs only a few operations.
     assert_eq!(flawed_response["figures"][0]["name"], "operations");
     assert!(flawed_response["figures"][0]["value"].as_f64().unwrap() <= 12.0);
-    for step in ["simple", "small-raft", "raft"] {
+    for step in ["simple", "hardened", "raft"] {
         assert_eq!(simulate(step, token)["verdict"], "valid", "{step}");
     }
     let error = simulate("raft", "0,x")["error"].to_string();

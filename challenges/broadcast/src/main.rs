@@ -5,8 +5,7 @@
 
 use std::process::ExitCode;
 
-use broadcast::Windows;
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use clap::{Parser, ValueEnum};
 
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
@@ -38,5 +37,5 @@ fn main() -> ExitCode {
         Profile::Balanced => Windows::balanced(),
         Profile::Swift => Windows::swift(),
     };
-    glomers::run(move |cx| arguments.strategy.node_with(cx, windows))
+    glomers::run(move |cx| arguments.strategy.node(cx, windows))
 }

@@ -12,7 +12,7 @@ use crate::programs::{
 use crate::watched::watched;
 use crate::{Broadcast, Windows, simple};
 
-/// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `hardened`).
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Send each value to all neighbors once. Incorrect if messages are lost.
@@ -45,13 +45,8 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        self.node_with(cx, Windows::balanced())
-    }
-
-    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `windows`.
+    pub fn node(self, cx: &Context, windows: Windows) -> AnyNode {
         match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
             Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),

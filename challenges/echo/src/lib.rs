@@ -1,15 +1,14 @@
-//! Challenge 1: echo.
+//! Challenge 1: a node that echoes each request.
 //!
-//! The solution is in `simple.rs`, and uses the `glomers` runtime. [`by_hand`] implements the same node without that
-//! runtime. The lesson in `README.md` starts with `by_hand`. [`Echo`], in `hardened/`, parses its requests faster.
+//! Read `simple.rs`, the one-file solution, to which the steps in `programs/` lead. The hardened solution is in
+//! `hardened/`, and parses its requests faster. [`Strategy`] creates a node of any of them.
 
 mod hardened;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
+mod strategy;
 
-pub use hardened::{Echo, Request};
+pub use hardened::Echo;
 pub use programs::step1_by_hand as by_hand;
-#[doc(hidden)]
-pub use simple::Echo as SimpleEcho;
-pub use simple::Reply;
+pub use strategy::Strategy;

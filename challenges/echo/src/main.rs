@@ -2,14 +2,10 @@
 //!
 //! Read `simple.rs` first. The hardened solution is `hardened/mod.rs`.
 
-mod strategy;
-
 use std::process::ExitCode;
 
 use clap::Parser;
-use echo::{Echo, SimpleEcho};
-
-use crate::strategy::Strategy;
+use echo::Strategy;
 
 /// Challenge 1: a node that echoes each request.
 #[derive(Parser)]
@@ -30,8 +26,6 @@ fn main() -> ExitCode {
         eprintln!("warning: these arguments have no effect: {ignored}");
     }
     match arguments.strategy {
-        Strategy::Hardened => glomers::run(|_| Echo),
-        Strategy::Simple => glomers::run(|_| SimpleEcho),
         Strategy::ByHand => match echo::by_hand::run() {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
@@ -39,5 +33,6 @@ fn main() -> ExitCode {
                 ExitCode::FAILURE
             }
         },
+        strategy => glomers::run(move |_| strategy.node()),
     }
 }

@@ -1,7 +1,12 @@
-//! The values of `--strategy`.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
-/// The steps of the lesson, in order.
-#[derive(Clone, Copy, clap::ValueEnum)]
+use clap::ValueEnum;
+use glomers::{AnyNode, Error, Result};
+
+use crate::{Echo, simple};
+
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
     ByHand,
@@ -10,4 +15,20 @@ pub enum Strategy {
     /// The same node, with a request type that the runtime parses faster.
     #[value(alias = "runtime")]
     Hardened,
+}
+
+impl Strategy {
+    /// Creates a node that follows this strategy.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error for [`ByHand`](Self::ByHand), which does not use the runtime. Call
+    /// [`by_hand::run`](crate::by_hand::run) instead.
+    pub fn node(self) -> Result<AnyNode> {
+        match self {
+            Self::ByHand => Err(Error::not_supported("by-hand does not use the runtime")),
+            Self::Simple => Ok(AnyNode::new(simple::Echo)),
+            Self::Hardened => Ok(AnyNode::new(Echo)),
+        }
+    }
 }

@@ -7,8 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use g_counter::Ack;
-use g_counter::strategy::Strategy;
+use g_counter::{Ack, Options, Strategy};
 
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
@@ -40,5 +39,5 @@ fn main() -> ExitCode {
         AckArg::Local => Ack::Local,
     };
     let period = arguments.period.map_or(ack.period(), Duration::from_millis);
-    glomers::run(move |cx| arguments.strategy.node_with(cx, ack, period))
+    glomers::run(move |cx| arguments.strategy.node(cx, Options { ack, period }))
 }

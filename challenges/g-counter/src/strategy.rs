@@ -1,7 +1,5 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`).
 
-use std::time::Duration;
-
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
@@ -9,9 +7,9 @@ use crate::programs::{
     step1_one_key, step2_compare_and_set, step3_change_first, step4_own_key, step5_memory,
     variant_push,
 };
-use crate::{Ack, GCounter, simple};
+use crate::{GCounter, Options, simple};
 
-/// A value of `--strategy`. It selects a step of the lesson, a variant, or one of the two complete solutions.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
@@ -34,13 +32,8 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        self.node_with(cx, Ack::SeqKv, Ack::SeqKv.period())
-    }
-
-    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    pub fn node_with(self, cx: &Context, ack: Ack, period: Duration) -> AnyNode {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `options`.
+    pub fn node(self, cx: &Context, options: Options) -> AnyNode {
         match self {
             Self::OneKey => AnyNode::new(step1_one_key::MyNode::new(cx)),
             Self::CompareAndSet => AnyNode::new(step2_compare_and_set::MyNode::new(cx)),
@@ -49,7 +42,7 @@ impl Strategy {
             Self::Memory => AnyNode::new(step5_memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
             Self::Push => AnyNode::new(variant_push::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(GCounter::new(ack, period)),
+            Self::Hardened => AnyNode::new(GCounter::new(options)),
         }
     }
 }

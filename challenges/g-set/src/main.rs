@@ -7,7 +7,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use dissemination::Windows;
 use g_set::{ROUND, Strategy};
 
 /// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
@@ -24,6 +23,6 @@ struct Arguments {
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    let batching_windows = Windows::every(Duration::from_millis(arguments.round));
-    glomers::run(move |cx| arguments.strategy.node_with(cx, batching_windows))
+    let round = Duration::from_millis(arguments.round);
+    glomers::run(move |cx| arguments.strategy.node(cx, round))
 }

@@ -1,14 +1,15 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`).
 
+use std::time::Duration;
+
 use clap::ValueEnum;
-use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
 use crate::programs::{step1_once, step2_retry};
 use crate::watched::Watched;
-use crate::{GSet, ROUND, simple};
+use crate::{GSet, simple};
 
-/// How elements reach the other nodes. The strategies appear in the same order as in the lesson (`README.md`).
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Send each element once. Wrong: if a message is lost, its element never arrives.
@@ -16,26 +17,16 @@ pub enum Strategy {
     /// Retry each element until it is acknowledged.
     Retry,
     /// The one-file solution: gossip the whole set periodically.
-    #[value(alias = "whole")]
     Simple,
     /// The hardened solution: gossip in periodic rounds, but send only the elements that the receiver lacks.
-    #[value(name = "hardened", alias = "rounds")]
-    Rounds,
+    #[value(alias = "rounds")]
+    Hardened,
 }
 
 impl Strategy {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Rounds;
-
-    /// Creates a node that follows this strategy.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        self.node_with(cx, Windows::every(ROUND))
-    }
-
-    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    #[doc(hidden)]
-    pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval between its
+    /// gossip rounds.
+    pub fn node(self, cx: &Context, round: Duration) -> AnyNode {
         match self {
             Self::Once => AnyNode::new(Watched {
                 node: step1_once::MyNode::new(cx),
@@ -46,7 +37,7 @@ impl Strategy {
                 elements_of: |node| &node.elements,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(GSet::new(cx, windows)),
+            Self::Hardened => AnyNode::new(GSet::new(cx, round)),
         }
     }
 }

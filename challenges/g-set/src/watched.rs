@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use glomers::prelude::*;
 
-use crate::node::displayed_state;
+use crate::hardened::displayed_state;
 
 /// A node that behaves like `node`, and reports its set after each request.
 pub(crate) struct Watched<N> {

@@ -38,7 +38,11 @@ fn worst_lag(run: &Run) -> Duration {
 
 /// Prints one table row, with each metric averaged over all seeds.
 fn print_row(nodes: usize, replicas: usize, budget: Duration) {
-    let settings = Settings { replicas, budget };
+    let settings = Settings {
+        replicas: Some(replicas),
+        budget,
+        ..Settings::default()
+    };
     let runs: Vec<Run> = (0..SEEDS).map(|seed| run(nodes, settings, seed)).collect();
     let mean = |metric: &dyn Fn(&Run) -> f64| runs.iter().map(metric).sum::<f64>() / SEEDS as f64;
     let mean_ms =

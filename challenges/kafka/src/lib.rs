@@ -1,23 +1,15 @@
-//! Kafka-style logs, for Fly.io's challenges 5a to 5c. Clients append messages to a log and read them back by offset.
+//! Challenges 5a to 5c: Kafka-style logs. Clients append messages to a log and read them back by offset.
 //!
-//! Read `simple.rs`, the one-file solution. `strategy.rs` creates a node of it, of a step in `programs/`, or of the
-//! [`hardened`] solution, [`Kafka`].
+//! Read `simple.rs`, the one-file solution, to which the steps in `programs/` lead. The hardened solution is in
+//! `hardened/`. [`Strategy`] creates a node of any of them.
 
-pub mod hardened;
-#[doc(hidden)]
-pub mod strategy;
-
+mod hardened;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
+mod strategy;
 mod watched;
 
+pub use hardened::Kafka;
 pub use hardened::settings::Settings;
-pub use hardened::{Kafka, Reply, Request};
-
-#[path = "../compat/mod.rs"]
-mod compat;
-pub use compat::Variant;
-#[doc(hidden)]
-#[deprecated]
-pub use compat::{Strategy, steps, steps::logs, steps::node};
+pub use strategy::Strategy;

@@ -7,9 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
-use glomers::{AnyNode, Context, Result};
-use kafka::strategy::Strategy;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
@@ -31,28 +29,12 @@ struct Arguments {
     budget_ms: u64,
 }
 
-impl Arguments {
-    fn settings(&self, node_count: usize) -> Settings {
-        let mut settings = Settings::for_cluster(node_count);
-        if let Some(replicas) = self.replicas {
-            settings.replicas = replicas as usize;
-        }
-        settings.budget = Duration::from_millis(self.budget_ms);
-        settings
-    }
-
-    fn node(&self, cx: &Context) -> Result<AnyNode> {
-        let settings = self.settings(cx.nodes().len());
-        match (self.strategy, self.min_in_sync) {
-            (Strategy::Hardened, Some(count)) => Kafka::new(cx, settings)
-                .with_min_in_sync(count as usize)
-                .map(AnyNode::new),
-            _ => Ok(self.strategy.node_with(cx, settings)),
-        }
-    }
-}
-
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    glomers::run(move |cx| arguments.node(cx))
+    let settings = Settings {
+        replicas: arguments.replicas.map(|count| count as usize),
+        min_in_sync: arguments.min_in_sync.map(|count| count as usize),
+        budget: Duration::from_millis(arguments.budget_ms),
+    };
+    glomers::run(move |cx| arguments.strategy.node(cx, settings))
 }

@@ -1,7 +1,7 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`, then `FAILOVER.md`).
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
 
 use crate::programs::failover::{
     step1_synchronous, step2_isr, step3_takeover, step4_incarnations, step5_failover,
@@ -12,8 +12,7 @@ use crate::programs::{
 use crate::watched::watched;
 use crate::{Kafka, Settings, simple};
 
-/// A value of `--strategy`. It selects one of the lesson's intermediate implementations (*steps*), or one of the two
-/// complete solutions.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Keep the logs in memory. Wrong: if there are several nodes, each has different logs.
@@ -44,14 +43,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        self.node_with(cx, Settings::for_cluster(cx.nodes().len()))
-    }
-
-    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    pub fn node_with(self, cx: &Context, settings: Settings) -> AnyNode {
-        match self {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `settings`.
+    ///
+    /// # Errors
+    ///
+    /// For the hardened solution, returns any error from [`Kafka::new`].
+    pub fn node(self, cx: &Context, settings: Settings) -> Result<AnyNode> {
+        Ok(match self {
             Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),
             Self::ReadWrite => AnyNode::new(step2_read_write::MyNode::new(cx)),
             Self::CompareAndSet => AnyNode::new(step3_compare_and_set::MyNode::new(cx)),
@@ -63,7 +61,7 @@ impl Strategy {
             Self::Takeover => AnyNode::new(step3_takeover::MyNode::new(cx)),
             Self::Incarnations => AnyNode::new(step4_incarnations::MyNode::new(cx)),
             Self::Failover => AnyNode::new(step5_failover::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(Kafka::new(cx, settings)),
-        }
+            Self::Hardened => AnyNode::new(Kafka::new(cx, settings)?),
+        })
     }
 }

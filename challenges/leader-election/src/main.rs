@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use leader_election::{Clock, Timing, Variant};
+use leader_election::{Clock, Strategy, Timing};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A node that takes part in leader election.
@@ -17,7 +17,7 @@ use raft::{Disk, FileDisk, StartMode};
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
 
     /// Directory that stores election terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
     /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy hardened.
@@ -50,7 +50,7 @@ fn parse_clock_rate(text: &str) -> Result<f64, String> {
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    if arguments.start.is_some() && arguments.strategy != Variant::Hardened {
+    if arguments.start.is_some() && arguments.strategy != Strategy::Hardened {
         let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)

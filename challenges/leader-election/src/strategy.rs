@@ -8,10 +8,9 @@ use crate::programs::{step1_first_live, step2_bully, step3_majority};
 use crate::watched::{watched_lease, watched_step};
 use crate::{Clock, Lease, Timing, simple};
 
-/// A value of `--strategy`: one of the lesson's intermediate steps, or one of the two complete solutions.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// The leader is the first live node in the node list. Wrong: a pause or a partition causes split brain.
     FirstLive,
     /// The live node with the highest ID wins an election. Wrong: a partition causes split brain.
@@ -25,8 +24,8 @@ pub enum Variant {
     Hardened,
 }
 
-impl Variant {
-    /// Creates a node of this variant. Only the hardened solution uses `disk`, `timing` and `clock`.
+impl Strategy {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk`, `timing` and `clock`.
     ///
     /// # Errors
     ///
@@ -34,11 +33,11 @@ impl Variant {
     pub fn node<D: Disk>(
         self,
         cx: &Context,
-        disk: impl FnOnce() -> Result<D>,
+        open_disk: impl FnOnce() -> Result<D>,
         timing: Timing,
         clock: Clock,
     ) -> Result<AnyNode> {
-        self.create(cx, Box::new(|| Lease::new(cx, disk()?, timing, clock)))
+        self.create(cx, Box::new(|| Lease::new(cx, open_disk()?, timing, clock)))
     }
 
     /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.

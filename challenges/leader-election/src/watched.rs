@@ -7,7 +7,8 @@ use glomers::AnyNode;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::{Term, simple};
+use crate::hardened::message::Term;
+use crate::simple;
 
 /// Reports this node's role, term and current leader.
 pub(crate) fn report_election_state(

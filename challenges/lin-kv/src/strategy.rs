@@ -8,7 +8,7 @@ use crate::LinKv;
 use crate::programs::{step1_copies, step2_primary, step3_successor, step4_majority};
 use crate::watched::{Watched, show_replica, watched};
 
-/// How the store is replicated: the steps of the lesson, in order.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Each node serves requests from its own replica. Wrong: reads can be stale.
@@ -20,26 +20,25 @@ pub enum Strategy {
     /// Like `successor`, but every operation needs a quorum.
     Majority,
     /// The one-file solution: Raft, with its log in memory.
-    #[value(alias = "small-raft")]
     Simple,
     /// The hardened solution: Raft from the `raft` crate, with its log on disk.
-    #[value(name = "hardened", alias = "raft")]
-    Raft,
+    #[value(alias = "raft")]
+    Hardened,
 }
 
 impl Strategy {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Raft;
-
-    /// Creates a node that uses this strategy. Only the hardened solution opens the disk.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk` and `options`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn node<D: Disk>(
         self,
         cx: &Context,
-        disk: impl FnOnce() -> Result<D>,
+        open_disk: impl FnOnce() -> Result<D>,
         options: Options,
     ) -> Result<AnyNode> {
-        self.create(cx, Box::new(|| LinKv::new(cx, disk()?, options)))
+        self.create(cx, Box::new(|| LinKv::new(cx, open_disk()?, options)))
     }
 
     /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.

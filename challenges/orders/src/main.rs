@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
-use orders::{Options, REQUEST_TIMEOUT, Variant};
+use orders::{Options, REQUEST_TIMEOUT, Strategy};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A sharded order service that never oversells its stock.
@@ -18,7 +18,7 @@ use raft::{Disk, FileDisk, StartMode};
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
 
     /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
     /// that is set. Otherwise, each start uses a new temporary directory. Used by the strategies `one-log`, `parts` and
@@ -65,11 +65,11 @@ impl Arguments {
     /// Returns whether the chosen strategy uses an option.
     fn strategy_uses(&self, option: &str) -> bool {
         match self.strategy {
-            Variant::Hardened | Variant::Parts => true,
-            Variant::OneLog => option != "shards",
-            Variant::Ring => matches!(option, "shards" | "request-timeout"),
-            Variant::Bully => option == "request-timeout",
-            _ => false,
+            Strategy::Hardened | Strategy::Parts => true,
+            Strategy::OneLog => option != "shards",
+            Strategy::Ring => matches!(option, "shards" | "request-timeout"),
+            Strategy::Bully => option == "request-timeout",
+            Strategy::OneNode | Strategy::Primary | Strategy::SharedLog | Strategy::Simple => false,
         }
     }
 }

@@ -5,15 +5,15 @@ use glomers::{AnyNode, Context, Result};
 use raft::Disk;
 
 use crate::hardened::archive::Files;
+use crate::hardened::primary::server::PrimaryBackupServer;
 use crate::hardened::server::{Commit, Server};
 use crate::programs::{step1_one_node, step2_primary, step3_shared_log};
 use crate::watched::Watched;
-use crate::{Options, Orders, simple};
+use crate::{Options, simple};
 
-/// A value of `--strategy`: a step of the lesson, one of the two complete solutions, or a variant of the hardened one.
+/// A value of `--strategy`: a step of the lesson, one of the two solutions, or a variant of the hardened one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// One node holds all the stock. Wrong: a crash loses everything.
     OneNode,
     /// The oldest live node is the primary, and the others are backups. Wrong: a partition causes split brain.
@@ -35,10 +35,10 @@ pub enum Variant {
     Hardened,
 }
 
-impl Variant {
-    /// Creates a node of this variant. The steps and the one-file solution ignore `options`.
+impl Strategy {
+    /// Creates a node that follows this strategy. The steps and the one-file solution ignore `options`.
     ///
-    /// `storage` returns a disk for the Raft logs and an archive for old orders. Only the variants with Raft call it.
+    /// `open_storage` returns a disk for the Raft logs and an archive for old orders. Only the strategies with Raft call it.
     ///
     /// # Errors
     ///
@@ -46,11 +46,11 @@ impl Variant {
     pub fn node<D: Disk, F: Files>(
         self,
         cx: &Context,
-        storage: impl FnOnce() -> Result<(D, F)>,
+        open_storage: impl FnOnce() -> Result<(D, F)>,
         options: &Options,
     ) -> Result<AnyNode> {
         let server = |options: &Options, commit| {
-            let (disk, files) = storage()?;
+            let (disk, files) = open_storage()?;
             Server::new(cx, disk, files, options, commit)
         };
         self.create(cx, options, Box::new(server))
@@ -63,8 +63,8 @@ impl Variant {
             Self::Primary => AnyNode::new(Watched(step2_primary::MyNode::new(cx))),
             Self::SharedLog => AnyNode::new(step3_shared_log::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Bully => AnyNode::new(Orders::bully(cx, options)),
-            Self::Ring => AnyNode::new(Orders::ring(cx, options)),
+            Self::Bully => AnyNode::new(PrimaryBackupServer::bully(cx, options)),
+            Self::Ring => AnyNode::new(PrimaryBackupServer::ring(cx, options)),
             Self::OneLog => {
                 let options = Options {
                     shards: 1,

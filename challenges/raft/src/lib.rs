@@ -92,8 +92,6 @@
 //! ```
 
 mod admission;
-#[path = "../compat/mod.rs"]
-mod compat;
 mod disk;
 mod envelope;
 mod exact_json;
@@ -109,8 +107,6 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, StartMode, Status,
 };
-#[expect(deprecated, reason = "released names")]
-pub use self::compat::{REPLACEMENT, Standing, Written};
 pub use self::disk::{
     Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT, data_dir,
 };

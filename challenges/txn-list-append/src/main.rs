@@ -10,14 +10,14 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use raft::{Disk, FileDisk, Options, StartMode};
-use txn_list_append::{REQUEST_TIMEOUT, Variant};
+use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 /// Strictly serializable transactions for Maelstrom's txn-list-append workload.
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
 
     /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR. If that is unset, each
     /// start uses a new temporary directory, so a restart loses the logs. Used by --strategy hardened.
@@ -36,7 +36,7 @@ struct Arguments {
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    if arguments.start.is_some() && arguments.strategy != Variant::Hardened {
+    if arguments.start.is_some() && arguments.strategy != Strategy::Hardened {
         let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)

@@ -7,10 +7,9 @@ use raft::{Disk, Options};
 use crate::programs::{step1_keys, step2_whole, step3_tree};
 use crate::{RaftNode, simple};
 
-/// A way to store lists and commit transactions. The variants are in the order in which the lesson presents them.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.
     Keys,
     /// Store all lists under one key in lin-kv, and update it with compare-and-set.
@@ -18,19 +17,18 @@ pub enum Variant {
     /// Store an immutable tree in lin-kv, and swap its root with compare-and-set.
     Tree,
     /// The one-file solution: commit batches of transactions to the tree, and cache its leaves.
-    #[value(alias = "root")]
     Simple,
     /// The hardened solution: replicate a log of transactions with Raft.
-    #[value(name = "hardened", alias = "raft")]
-    Raft,
+    #[value(alias = "raft")]
+    Hardened,
 }
 
-impl Variant {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Raft;
-
-    /// Creates a node that uses this strategy. `open_disk` is called only for the hardened solution.
+impl Strategy {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk` and `options`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

@@ -7,22 +7,22 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use txn_rw_register::{ROUND_INTERVAL, Variant};
+use txn_rw_register::{ROUND, Strategy};
 
 /// Challenges 6a to 6c: totally available transactions over registers.
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
-    strategy: Variant,
+    strategy: Strategy,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by
     /// --strategy hardened.
-    #[arg(long, visible_alias = "round", value_name = "MS", default_value_t = ROUND_INTERVAL.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, visible_alias = "round", value_name = "MS", default_value_t = ROUND.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
     round_ms: u64,
 }
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    let round_interval = Duration::from_millis(arguments.round_ms);
-    glomers::run(move |cx| arguments.strategy.node_with(cx, round_interval))
+    let round = Duration::from_millis(arguments.round_ms);
+    glomers::run(move |cx| arguments.strategy.node(cx, round))
 }

@@ -7,12 +7,11 @@ use glomers::{AnyNode, Context};
 
 use crate::programs::{step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks};
 use crate::watched::watched;
-use crate::{ROUND_INTERVAL, Registers, simple};
+use crate::{Registers, simple};
 
-/// A value of `--strategy`: one of the lesson's intermediate steps, or one of the two complete solutions.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
-pub enum Variant {
+pub enum Strategy {
     /// Do not replicate. Wrong with several nodes: each node sees only its own writes.
     Local,
     /// Replicate each write separately. Wrong: nodes see partial transactions.
@@ -26,23 +25,14 @@ pub enum Variant {
     /// The one-file solution: the last write wins, and writes are replicated in batches.
     Simple,
     /// The hardened solution: replicate periodically. A restart loses the writes that no other node has yet.
-    #[value(name = "hardened", alias = "rounds")]
-    Rounds,
+    #[value(alias = "rounds")]
+    Hardened,
 }
 
-impl Variant {
-    /// The default strategy, under the name that it has in every challenge.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Hardened: Self = Self::Rounds;
-
-    /// Creates a node of this variant.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        self.node_with(cx, ROUND_INTERVAL)
-    }
-
-    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
-    #[doc(hidden)]
-    pub fn node_with(self, cx: &Context, interval: Duration) -> AnyNode {
+impl Strategy {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval between its
+    /// gossip rounds.
+    pub fn node(self, cx: &Context, round: Duration) -> AnyNode {
         match self {
             Self::Local => watched(
                 step1_local::MyNode::new(cx),
@@ -70,7 +60,7 @@ impl Variant {
                 |write| write.value,
             ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
-            Self::Hardened => AnyNode::new(Registers::new(cx, interval)),
+            Self::Hardened => AnyNode::new(Registers::new(cx, round)),
         }
     }
 }

@@ -5,7 +5,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use unique_ids::strategy::Strategy;
+use unique_ids::Strategy;
 
 /// Challenge 2: a node that generates globally unique ids.
 #[derive(Parser)]

@@ -7,13 +7,12 @@ use crate::programs::{step1_count, step3_clock, step4_timestamp};
 use crate::watched::Watched;
 use crate::{UniqueIds, simple};
 
-/// How IDs are built. The variants appear in the same order as in the lesson.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// A counter. Wrong: all nodes generate the same IDs.
     Count,
     /// The node's name and a counter (the one-file solution). A node repeats its IDs after a restart.
-    #[value(alias = "node-count")]
     Simple,
     /// The node's name and the time. Wrong: requests in the same millisecond get the same ID.
     Clock,

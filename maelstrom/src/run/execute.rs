@@ -317,18 +317,18 @@ impl<'a> Execution<'a> {
 
 #[cfg(test)]
 mod tests {
-    use broadcast::Variant;
+    use broadcast::{Strategy, Windows};
     use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
     use glomers::Context;
 
     use super::*;
 
     /// Runs challenge 3c, and returns what the monitor knows before the caller has checked the outcome.
-    fn early_result(variant: Variant) -> Option<RunResult> {
+    fn early_result(strategy: Strategy) -> Option<RunResult> {
         let options = "-w broadcast --bin /bin/sh --time-limit 20 --rate 10 --nemesis partition";
         let spec = TestSpec::example(options).unwrap();
         let plan = RunPlan::new(&spec, Seed(6)).unwrap();
-        let factory = NodeFactory::new(move |cx: &Context| variant.node(cx));
+        let factory = NodeFactory::new(move |cx: &Context| strategy.node(cx, Windows::balanced()));
         let mut host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(6)).unwrap();
         spec.monitor.status().wants_check = true;
         plan.execute(plan.runner_plan(), &mut host, &mut NoopObserver);
@@ -337,7 +337,7 @@ mod tests {
 
     #[test]
     fn lost_values_are_published_during_the_recovery_check() {
-        assert!(early_result(Variant::Flood).unwrap().has_bug());
-        assert!(early_result(Variant::Simple).is_none());
+        assert!(early_result(Strategy::Flood).unwrap().has_bug());
+        assert!(early_result(Strategy::Simple).is_none());
     }
 }

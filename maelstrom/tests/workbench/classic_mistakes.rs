@@ -180,10 +180,10 @@ fn ids_from_a_counter_or_a_clock_fail_2() {
 
 #[test]
 fn lost_updates_and_stale_reads_of_seq_kv_fail_4() {
-    use g_counter::Variant::{CompareAndSet, OneKey};
+    use g_counter::Strategy::{CompareAndSet, OneKey};
     for step in [OneKey, CompareAndSet] {
         assert!(
-            !are_correct_in_process("4", move |cx| step.node(cx)),
+            !are_correct_in_process("4", move |cx| step.node(cx, g_counter::Options::default())),
             "{step:?}"
         );
     }
@@ -191,15 +191,16 @@ fn lost_updates_and_stale_reads_of_seq_kv_fail_4() {
 
 #[test]
 fn separate_logs_fail_5b() {
-    assert!(!are_correct_in_process("5b", |cx| kafka::Variant::Memory.node(cx)));
+    let make_node = |cx: &Context| kafka::Strategy::Memory.node(cx, kafka::Settings::default());
+    assert!(!are_correct_in_process("5b", make_node));
 }
 
 #[test]
 fn missing_replication_fails_6b_and_partial_transactions_fail_6c() {
-    use txn_rw_register::Variant::{Local, Writes};
+    use txn_rw_register::Strategy::{Local, Writes};
     for (challenge, step) in [("6b", Local), ("6c", Writes)] {
         assert!(
-            !are_correct_in_process(challenge, move |cx| step.node(cx)),
+            !are_correct_in_process(challenge, move |cx| step.node(cx, txn_rw_register::ROUND)),
             "{step:?}"
         );
     }

@@ -1,6 +1,6 @@
 //! Tests the connected latency of whole runs. The harness's own tests have histories that are worked out by hand.
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use eddy::nemesis::{Fault, Faults, Partition, Schedule};
 use eddy::net::Latency;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
@@ -9,7 +9,9 @@ use glomers::Context;
 
 fn run(strategy: Strategy, faults: impl IntoIterator<Item = Schedule>) -> Run {
     let simulation = Simulation::new(1)
-        .nodes(5, move |cx: &Context| strategy.node(cx))
+        .nodes(5, move |cx: &Context| {
+            strategy.node(cx, Windows::balanced())
+        })
         .latency(Latency::constant(ms(10)));
     let run = faults
         .into_iter()

@@ -70,7 +70,7 @@ fn lesson_steps<S: ValueEnum>(
 }
 
 fn broadcast_steps(challenges: &'static [&'static str]) -> Vec<Program> {
-    lesson_steps::<broadcast::strategy::Strategy>("broadcast", challenges)
+    lesson_steps::<broadcast::Strategy>("broadcast", challenges)
 }
 
 /// Keeps the one-file and the hardened solution.
@@ -93,18 +93,15 @@ fn reference_programs() -> Vec<Program> {
         name: format!("rounds, {name}"),
         args: vec!["--profile".to_owned(), name.to_owned()],
     };
-    let registers = |suites| lesson_steps::<txn_rw_register::Variant>("txn-rw-register", suites);
+    let registers = |suites| lesson_steps::<txn_rw_register::Strategy>("txn-rw-register", suites);
     let g_set = |suites| lesson_steps::<g_set::Strategy>("g-set", suites);
     let lin_kv = |suites| lesson_steps::<lin_kv::Strategy>("lin-kv", suites);
-    let lists = |suites| lesson_steps::<txn_list_append::Variant>("txn-list-append", suites);
+    let lists = |suites| lesson_steps::<txn_list_append::Strategy>("txn-list-append", suites);
     // Only the hardened solution has a disk, so the others can lose writes when nodes are killed.
     let mut durable_steps = lin_kv(&["lin-kv-kill"]);
     durable_steps.retain(|step| step.args.is_empty());
     let programs = [
-        solutions_only(lesson_steps::<unique_ids::strategy::Strategy>(
-            "unique-ids",
-            &["2"],
-        )),
+        solutions_only(lesson_steps::<unique_ids::Strategy>("unique-ids", &["2"])),
         solutions_only(broadcast_steps(&["3b"])),
         broadcast_steps(&["3c"]),
         // Without faults, these steps cost the same as `simple` or `failover`, and would only crowd the chart.
@@ -115,7 +112,7 @@ fn reference_programs() -> Vec<Program> {
         vec![profile("frugal"), profile("swift")],
         broadcast_steps(&["broadcast-partition"]),
         solutions_only(broadcast_steps(&["broadcast-pause"])),
-        lesson_steps::<g_counter::strategy::Strategy>("g-counter", &["4"]),
+        lesson_steps::<g_counter::Strategy>("g-counter", &["4"]),
         // `read-write` is incorrect, and too slow to simulate at the challenges' request rate. Without faults, the
         // others replicate in the same way as `failover`.
         without(
@@ -126,7 +123,7 @@ fn reference_programs() -> Vec<Program> {
                 "takeover",
                 "incarnations",
             ],
-            lesson_steps::<kafka::strategy::Strategy>("kafka", &["5b", "5c"]),
+            lesson_steps::<kafka::Strategy>("kafka", &["5b", "5c"]),
         ),
         solutions_only(registers(&["6b"])),
         registers(&["6c"]),

@@ -6,9 +6,8 @@ use glomers::{AnyNode, Context};
 use crate::programs::step1_first;
 use crate::{hardened, simple};
 
-/// The steps, in the order of the lesson. The last one is the default.
+/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
 pub enum Strategy {
     /// Reply immediately.
     First,

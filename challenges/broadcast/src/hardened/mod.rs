@@ -11,13 +11,11 @@ pub(crate) mod values;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use dissemination::{Dissemination, Gossip};
+use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 use serde_json::value::RawValue;
 
 use crate::hardened::values::Values;
-
-pub use dissemination::Windows;
 
 /// A request from a client or another node.
 #[derive(Deserialize)]

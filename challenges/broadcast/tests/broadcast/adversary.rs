@@ -1,7 +1,7 @@
 //! Tests each broadcast strategy against the *adversary*. The adversary is a nemesis that watches the run
 //! to find the coordinating node, and then attacks that node.
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 
@@ -16,7 +16,9 @@ fn swarm() -> Swarm {
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(config.nodes, move |cx: &Context| {
+            strategy.node(cx, Windows::balanced())
+        })
         .run(config.load())
 }
 

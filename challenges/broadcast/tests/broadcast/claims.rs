@@ -1,13 +1,13 @@
 //! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use eddy_harness::workload;
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Step, WriteAndRead};
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Strategy::node);
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Windows::balanced()));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "broadcast", "message": number}),

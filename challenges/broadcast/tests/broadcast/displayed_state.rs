@@ -1,13 +1,16 @@
 //! Tests the state that the hardened node reports to Eddy.
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use serde_json::json;
 use test_support::controlled_node::ControlledNode;
 
 #[test]
 fn large_set_is_displayed_by_its_size() {
     glomers::watch_states(true);
-    let node = ControlledNode::start("n0", &["n0"], |cx| Strategy::Hardened.node(cx)).unwrap();
+    let node = ControlledNode::start("n0", &["n0"], |cx| {
+        Strategy::Hardened.node(cx, Windows::balanced())
+    })
+    .unwrap();
     glomers::watch_states(false);
     let broadcast = |value: u64| node.send("c1", json!({"type": "broadcast", "message": value}));
     (0..2).for_each(broadcast);

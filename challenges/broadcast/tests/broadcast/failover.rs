@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::iter;
 use std::time::Duration;
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::seed::Seed;
@@ -85,7 +85,9 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
     swarm.for_each(10, |config| {
         let run = config
             .simulation()
-            .nodes(config.nodes, |cx: &Context| Strategy::Failover.node(cx))
+            .nodes(config.nodes, |cx: &Context| {
+                Strategy::Failover.node(cx, Windows::balanced())
+            })
             .run(config.load());
         if run.kills() == 0 {
             return run.assert_valid();
@@ -116,7 +118,10 @@ const TURN: Duration = ms(350);
 /// Starts the second of six nodes, and runs it until just after its first heartbeat. The test plays the other nodes.
 fn start_n1() -> ControlledNode {
     let nodes = ["n0", "n1", "n2", "n3", "n4", "n5"];
-    let node = ControlledNode::start("n1", &nodes, |cx| Strategy::Failover.node(cx)).unwrap();
+    let node = ControlledNode::start("n1", &nodes, |cx| {
+        Strategy::Failover.node(cx, Windows::balanced())
+    })
+    .unwrap();
     node.send("c1", json!({"type": "topology"}));
     node.run_for(TURN + ms(10));
     node

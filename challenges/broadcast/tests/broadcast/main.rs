@@ -7,7 +7,6 @@ mod busy_machine;
 mod challenges;
 mod claims;
 mod common;
-mod compat;
 mod delivery;
 mod displayed_state;
 mod every_order;

@@ -2,7 +2,7 @@
 //! README) introduces the strategies one at a time, so they are also called *steps*. The names 3c, 3d and 3e refer to
 //! parts of Fly.io's broadcast challenge.
 
-use broadcast::strategy::Strategy;
+use broadcast::{Strategy, Windows};
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
@@ -15,7 +15,9 @@ use crate::common::load;
 
 pub fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(node_count, move |cx: &Context| strategy.node(cx))
+        .nodes(node_count, move |cx: &Context| {
+            strategy.node(cx, Windows::balanced())
+        })
         .latency(Latency::constant(ms(100)))
 }
 

@@ -1,16 +1,15 @@
 //! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
 
-use echo::{Echo, SimpleEcho};
+use echo::Strategy;
 use eddy_harness::workload;
-use glomers::AnyNode;
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage, flaw_in_report};
 use test_support::claims::{Challenge, Step};
 
 fn challenge() -> Challenge {
     let steps = vec![
-        Step::new("simple", |_| AnyNode::new(SimpleEcho)),
-        Step::new("hardened", |_| AnyNode::new(Echo)),
+        Step::new("simple", |_| Strategy::Simple.node()),
+        Step::new("hardened", |_| Strategy::Hardened.node()),
     ];
     Challenge {
         has_peer_messages: false,

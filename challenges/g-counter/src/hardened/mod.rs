@@ -2,7 +2,7 @@
 //! store.
 //!
 //! Each node sums the deltas of the `add` requests that it receives, and stores the total under its own key. That total
-//! is the node's *share* (module [`share`]), and the counter is the sum of all shares. Three techniques keep the
+//! is the node's *share* (module `share`), and the counter is the sum of all shares. Three techniques keep the
 //! message count low and the reads fresh:
 //!
 //! - **Group commit.** A node has at most one write to seq-kv in flight. Each write stores all the adds that are
@@ -15,8 +15,8 @@
 //!
 //! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
 
-pub(crate) mod protocol;
-pub mod share;
+mod protocol;
+mod share;
 
 use std::collections::BTreeMap;
 
@@ -49,6 +49,31 @@ impl Ack {
             Ack::SeqKv => Duration::from_millis(1500),
             Ack::Local => Duration::from_secs(3),
         }
+    }
+}
+
+/// The settings of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Options {
+    /// When an add is acknowledged.
+    pub ack: Ack,
+    /// The time between refreshes of the cached shares, while clients are reading. With zero, every read refreshes them.
+    pub period: Duration,
+}
+
+impl Options {
+    /// Returns the settings for `ack`, with the [period](Ack::period) that suits it.
+    pub fn for_ack(ack: Ack) -> Self {
+        Self {
+            ack,
+            period: ack.period(),
+        }
+    }
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self::for_ack(Ack::SeqKv)
     }
 }
 
@@ -122,7 +147,7 @@ struct Progress {
 
 impl GCounter {
     /// Creates a node. The node loads its stored share from seq-kv when its background task starts.
-    pub fn new(ack: Ack, period: Duration) -> Self {
+    pub fn new(Options { ack, period }: Options) -> Self {
         Self {
             ack,
             period,

@@ -122,8 +122,6 @@ fn read_total<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u128, D::Err
     digits.parse().map_err(D::Error::custom)
 }
 
-pub use crate::compat::share::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

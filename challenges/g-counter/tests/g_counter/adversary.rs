@@ -3,7 +3,7 @@
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use eddy_harness::workload;
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use glomers::Context;
 
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
@@ -17,7 +17,9 @@ fn swarm() -> Swarm {
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(config.nodes, move |cx: &Context| {
+            strategy.node(cx, Options::default())
+        })
         .run(config.load())
 }
 

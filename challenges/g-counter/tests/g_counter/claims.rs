@@ -2,13 +2,13 @@
 
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use serde_json::json;
 use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Strategy::node);
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Options::default()));
     Challenge {
         // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 1.5 s must fit into the 10 s
         // before the final reads. A round trip must also stay below the call timeout of 1 s.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use glomers::{Context, Link, Seams};
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 /// Starts node n0 and sends it `request`. The node talks to a fake seq-kv in which `key` holds the string `"foreign"`.
 /// Returns `Ok` with the node's reply, or `Err` with the error message if the node exits.
-fn run_with_foreign_value(variant: Strategy, key: &str, request: Value) -> Result<Value, String> {
+fn run_with_foreign_value(strategy: Strategy, key: &str, request: Value) -> Result<Value, String> {
     let (link, to_node, mut from_node) = Link::in_memory();
     let send = |src: &str, body: Value| {
         let message = json!({"src": src, "dest": "n0", "body": body});
@@ -43,7 +43,7 @@ fn run_with_foreign_value(variant: Strategy, key: &str, request: Value) -> Resul
     };
     // `Seams` supplies the node's clock, random seed and log.
     let node = glomers::serve(link, Seams::simulated(1), move |cx: &Context| {
-        variant.node(cx)
+        strategy.node(cx, Options::default())
     });
     let reply_or_error = async {
         tokio::select! {

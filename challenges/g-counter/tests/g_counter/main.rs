@@ -6,7 +6,6 @@
 
 mod adversary;
 mod claims;
-mod compat;
 mod every_order;
 mod foreign_value;
 mod push;
@@ -26,18 +25,21 @@ use eddy_harness::run::warning::RecoveryStatus;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
-use g_counter::{Ack, GCounter};
+use g_counter::{Ack, GCounter, Options};
 use glomers::Context;
 use reads::{assert_reads_are_fresh, backward_read_fraction};
 use test_support::search::{Bound, search};
 
 fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
-    move |_| GCounter::new(ack, ack.period())
+    move |_| GCounter::new(Options::for_ack(ack))
 }
 
 /// Creates a node that does not cache totals, so every read fetches them from seq-kv.
 fn uncached_counter(_: &Context) -> GCounter {
-    GCounter::new(Ack::SeqKv, Duration::ZERO)
+    GCounter::new(Options {
+        period: Duration::ZERO,
+        ..Options::default()
+    })
 }
 
 /// Returns the client load that Fly.io's challenge 4 (the grow-only counter) specifies.

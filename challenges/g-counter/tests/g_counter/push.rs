@@ -6,7 +6,7 @@ use eddy_harness::nemesis::{Fault, Kill, Partition, Pause};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use glomers::{AnyNode, Context};
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
@@ -28,7 +28,7 @@ const BAD_LINKS: &str = r#"
 "#;
 
 fn node(cx: &Context) -> AnyNode {
-    Strategy::Push.node(cx)
+    Strategy::Push.node(cx, Options::default())
 }
 
 fn cluster(seed: Seed) -> Simulation {

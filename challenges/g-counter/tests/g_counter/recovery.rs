@@ -3,7 +3,7 @@
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
-use g_counter::{Ack, GCounter};
+use g_counter::{GCounter, Options};
 use glomers::Context;
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use test_support::recovery::{Bounds, assert_recovers};
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
 /// other nodes' counts at the default interval.
 fn node(_: &Context) -> GCounter {
-    GCounter::new(Ack::SeqKv, Ack::SeqKv.period())
+    GCounter::new(Options::default())
 }
 
 #[test]

@@ -5,7 +5,7 @@ use eddy_harness::nemesis::{Fault, Kill, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use glomers::{AnyNode, Context};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::load;
 use crate::reads::assert_reads_are_fresh;
 
 fn node(cx: &Context) -> AnyNode {
-    Strategy::Simple.node(cx)
+    Strategy::Simple.node(cx, Options::default())
 }
 
 /// Uses the settings of Fly.io's challenge 4, the grow-only counter.
@@ -48,9 +48,9 @@ fn total_beyond_64_bits_passes_through_seq_kv_exactly() {
     });
     let nodes = ["n0", "n1"].map(str::to_owned);
     let expected = format!(r#""value":{}"#, 3 * u128::from(u64::MAX));
-    for variant in [Strategy::Simple, Strategy::Hardened] {
+    for strategy in [Strategy::Simple, Strategy::Hardened] {
         let run = Simulation::new(1)
-            .nodes(2, move |cx: &Context| variant.node(cx))
+            .nodes(2, move |cx: &Context| strategy.node(cx, Options::default()))
             .commands(Schedule::parse(&requests.join("\n"), &nodes).unwrap())
             .record_all_messages()
             .run(load().rate(0.0).time_limit(secs(10)));
@@ -59,7 +59,7 @@ fn total_beyond_64_bits_passes_through_seq_kv_exactly() {
             .rows
             .iter()
             .any(|row| table.endpoints[row.src] == "n1" && table.body(row).contains(&expected));
-        assert!(has_exact_read, "{variant:?}");
+        assert!(has_exact_read, "{strategy:?}");
     }
 }
 

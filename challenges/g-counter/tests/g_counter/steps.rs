@@ -8,7 +8,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
-use g_counter::strategy::Strategy;
+use g_counter::{Options, Strategy};
 use glomers::Context;
 
 use crate::load;
@@ -16,7 +16,7 @@ use crate::reads::backward_read_fraction;
 
 fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(3, move |cx: &Context| strategy.node(cx))
+        .nodes(3, move |cx: &Context| strategy.node(cx, Options::default()))
         .latency(Latency::constant(ms(10)))
 }
 
@@ -130,7 +130,7 @@ fn reads_are_fresh_until_a_step_caches_them() {
     for_seeds(2, |seed| {
         let run = |strategy: Strategy| {
             Simulation::new(seed)
-                .nodes(3, move |cx: &Context| strategy.node(cx))
+                .nodes(3, move |cx: &Context| strategy.node(cx, Options::default()))
                 .run(load())
         };
         for step in [Strategy::ChangeFirst, Strategy::OwnKey] {

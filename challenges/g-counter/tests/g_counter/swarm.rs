@@ -2,7 +2,7 @@
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm};
 use eddy_harness::workload;
-use g_counter::{Ack, GCounter};
+use g_counter::{GCounter, Options};
 use glomers::Context;
 
 /// Returns a swarm (a generator of random test configurations). The swarm injects no faults into the links between
@@ -14,7 +14,7 @@ pub fn swarm() -> Swarm {
 pub fn run(config: &Configuration) -> Run {
     // With `Ack::SeqKv`, a node acknowledges an add only after seq-kv has stored it. `period` returns the default
     // interval at which a node rereads the other nodes' totals from seq-kv.
-    let counter = |_: &Context| GCounter::new(Ack::SeqKv, Ack::SeqKv.period());
+    let counter = |_: &Context| GCounter::new(Options::default());
     let simulation = config.simulation().nodes(config.nodes, counter);
     simulation.run(config.load())
 }

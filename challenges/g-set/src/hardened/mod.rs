@@ -5,48 +5,113 @@
 //! and replicate them later, and all replicas converge. The [`dissemination`] crate sends the elements in batches, once
 //! per gossip round. One node, the *hub*, relays the batches to all other nodes.
 
-pub mod node;
+use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
-
-use crate::node::{Set, Step, StepNode};
 
 /// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
 /// nodes is under a second. This holds even if a partition forces the element to take several hops. DESIGN.md derives
 /// the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
-/// A node that holds a replica of the set.
-pub type GSet = StepNode<Rounds>;
+/// The maximum number of elements that the node reports for display in Eddy, the test harness. If the set is larger,
+/// the node reports only the set's size.
+const MAX_DISPLAYED_ELEMENTS: usize = 300;
+
+/// The requests that a node receives from clients and from other nodes.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    /// Adds an element.
+    Add {
+        /// The element.
+        element: i64,
+    },
+    /// Lists the elements.
+    Read,
+    /// A message from another node.
+    Gossip(Gossip<i64>),
+}
+
+/// The replies to clients and nodes.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    /// This node has added the element. The other nodes receive it asynchronously.
+    AddOk {},
+    /// The elements in this node's replica.
+    ReadOk {
+        /// The elements.
+        value: Rc<BTreeSet<i64>>,
+    },
+    /// Acknowledges a gossip message. This reply is sent only if the message's sender expects a reply.
+    GossipOk {},
+}
+
+/// A node that holds a replica of the set, and replies to clients without waiting for other nodes.
+pub struct GSet {
+    /// The replica. It is copy-on-write, so that replies can share it.
+    elements: RefCell<Rc<BTreeSet<i64>>>,
+    dissemination: Dissemination<i64>,
+}
 
 impl GSet {
-    /// Creates a node with an empty set. `windows` holds the batching delays, such as the interval between gossip
-    /// rounds.
-    pub fn new(cx: &Context, windows: Windows) -> Self {
-        Self::from(Rounds(Dissemination::new(cx, windows)))
+    /// Creates a node with an empty set, which it replicates once per `round`.
+    pub fn new(cx: &Context, round: Duration) -> Self {
+        Self {
+            elements: RefCell::default(),
+            dissemination: Dissemination::new(cx, Windows::every(round)),
+        }
+    }
+
+    /// Adds an element. Returns whether the element was new.
+    fn insert(&self, element: i64) -> bool {
+        Rc::make_mut(&mut self.elements.borrow_mut()).insert(element)
     }
 }
 
-/// Replicates elements in periodic gossip rounds.
-pub struct Rounds(Dissemination<i64>);
+impl Node for GSet {
+    type Request = Request;
+    type Reply = Reply;
 
-impl Step for Rounds {
-    type Message = Gossip<i64>;
-
-    /// Queues an element that a client has added, so that a later round sends it to the other nodes.
-    fn tell(&self, element: i64, _: &Context) {
-        self.0.publish(element);
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        let reply = match request {
+            Request::Add { element } => {
+                // Replicate only new elements. For a known element, this node or a peer has already started
+                // replication.
+                if self.insert(element) {
+                    self.dissemination.publish(element);
+                }
+                Reply::AddOk {}
+            }
+            Request::Read => Reply::ReadOk {
+                value: Rc::clone(&self.elements.borrow()),
+            },
+            Request::Gossip(gossip) => {
+                cx.refuse_clients()?;
+                for (_origin, element) in self.dissemination.handle(cx.sender(), gossip) {
+                    self.insert(element);
+                }
+                Reply::GossipOk {}
+            }
+        };
+        // Report this node's state, so that Eddy can display it.
+        cx.show(|| displayed_state(&self.elements.borrow()));
+        Ok(reply)
     }
 
-    /// Returns the elements in a message from another node.
-    fn elements(&self, gossip: Gossip<i64>, cx: &Context) -> impl IntoIterator<Item = i64> {
-        let delta = self.0.handle(cx.sender(), gossip);
-        delta.into_iter().map(|(_, element)| element)
-    }
-
-    async fn background(&self, _: &Set, cx: &Context) {
+    async fn background(&self, cx: &Context) {
         cx.wait_for_cluster().await;
-        self.0.run(cx).await;
+        self.dissemination.run(cx).await;
+    }
+}
+
+/// Returns the state that Eddy displays for a replica.
+pub(crate) fn displayed_state(elements: &BTreeSet<i64>) -> Value {
+    match elements.len() {
+        count @ ..=MAX_DISPLAYED_ELEMENTS => json!({ "has": elements, "count": count }),
+        count => json!({ "count": count }),
     }
 }

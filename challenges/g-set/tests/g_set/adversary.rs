@@ -2,7 +2,7 @@
 //! whichever node looks most like a leader.
 
 use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
-use g_set::Strategy;
+use g_set::{ROUND, Strategy};
 use glomers::Context;
 
 use test_support::attack::{Traffic, assert_survives};
@@ -16,7 +16,7 @@ fn swarm() -> Swarm {
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx, ROUND))
         .run(config.load())
 }
 

@@ -1,7 +1,6 @@
 //! Tests a small cluster by exhaustive search. The search tries every *schedule*. A schedule is one order in which
 //! events, such as message deliveries and timeouts, can occur.
 
-use dissemination::Windows;
 use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
@@ -29,7 +28,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 /// then return every element.
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
-        let make_node = |cx: &Context| GSet::new(cx, Windows::every(ROUND));
+        let make_node = |cx: &Context| GSet::new(cx, ROUND);
         let load = Load::of(workload::GSet)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -12,7 +12,6 @@ mod swarm;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dissemination::Windows;
 use eddy_harness::edn::Value;
 use eddy_harness::history::{Kind, Operation};
 use eddy_harness::nemesis::{
@@ -29,7 +28,7 @@ use lower_bound::{HOP_LATENCY, NODES, elements_in_read, median_latencies, node_o
 /// Creates a five-node cluster with a network latency of 100 ms. The nodes gossip their new elements once per `ROUND`.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
-        .nodes(NODES, |cx: &Context| GSet::new(cx, Windows::every(ROUND)))
+        .nodes(NODES, |cx: &Context| GSet::new(cx, ROUND))
         .latency(Latency::constant(HOP_LATENCY))
 }
 

@@ -1,6 +1,5 @@
 //! Tests recovery from outages. `docs/recovery.md` documents the time bounds.
 
-use dissemination::Windows;
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 use g_set::{GSet, ROUND};
@@ -11,9 +10,7 @@ use test_support::recovery::{Bounds, assert_recovers};
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| {
-        Simulation::new(seed).nodes(node_count, |cx: &Context| {
-            GSet::new(cx, Windows::every(ROUND))
-        })
+        Simulation::new(seed).nodes(node_count, |cx: &Context| GSet::new(cx, ROUND))
     };
     let load = |_: &_| Load::of(workload::GSet);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[5], cluster, load);

@@ -6,7 +6,7 @@ use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
-use g_set::Strategy;
+use g_set::{ROUND, Strategy};
 use glomers::Context;
 
 use crate::load;
@@ -14,7 +14,7 @@ use crate::lower_bound::HOP_LATENCY;
 
 fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(5, move |cx: &Context| strategy.node(cx))
+        .nodes(5, move |cx: &Context| strategy.node(cx, ROUND))
         .latency(Latency::constant(HOP_LATENCY))
 }
 

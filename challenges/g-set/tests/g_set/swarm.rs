@@ -1,6 +1,5 @@
 //! Swarm tests, in which the cluster, the network and the faults are all generated from a seed.
 
-use dissemination::Windows;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use g_set::GSet;
@@ -20,13 +19,11 @@ pub fn swarm() -> Swarm {
 
 /// Runs `GSet` nodes in the given configuration. The interval between their gossip rounds is chosen at random.
 pub fn run(config: &Configuration) -> Run {
-    let gossip_timing = Windows::every(ms(config.rng().random_range(1..1000)));
+    let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| {
-            GSet::new(cx, gossip_timing)
-        })
-        .note(format_args!("{gossip_timing:?}"))
+        .nodes(config.nodes, move |cx: &Context| GSet::new(cx, round))
+        .note(format_args!("{round:?}"))
         .run(config.load())
 }
 

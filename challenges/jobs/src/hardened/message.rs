@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::message::*;
-
 /// The ID of a job.
 pub type JobId = Rc<str>;
 

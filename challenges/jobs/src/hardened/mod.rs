@@ -14,7 +14,7 @@ pub(crate) mod delivery;
 pub(crate) mod expiring;
 pub(crate) mod health;
 pub(crate) mod intake;
-pub mod message;
+pub(crate) mod message;
 pub(crate) mod node;
 pub(crate) mod peer;
 pub(crate) mod policies;

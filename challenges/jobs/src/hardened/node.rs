@@ -7,7 +7,7 @@ use glomers::prelude::*;
 
 use crate::hardened::balancer::Balancer;
 use crate::hardened::message::{Answer, Capacity, JobId, Outcome, Report, Run, StatusQuery};
-use crate::hardened::policies::Kind as PolicyKind;
+use crate::hardened::policy::Policy;
 use crate::hardened::{delivery, polling};
 
 /// The slots that a worker may have. Every load report lists all of them. Eddy has the same limit.
@@ -68,10 +68,10 @@ pub struct Jobs {
 }
 
 impl Jobs {
-    /// Creates a node that chooses workers with the given kind of policy.
-    pub fn new(cx: &Context, policy_kind: PolicyKind) -> Self {
+    /// Creates a node that chooses workers with `policy`.
+    pub fn new(cx: &Context, policy: impl Policy + 'static) -> Self {
         Self {
-            balancer: Rc::new(Balancer::new(cx, policy_kind.policy())),
+            balancer: Rc::new(Balancer::new(cx, Box::new(policy))),
         }
     }
 }

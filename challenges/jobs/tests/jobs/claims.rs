@@ -2,11 +2,11 @@
 
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
-use jobs::Variant;
+use jobs::Strategy;
 use test_support::claims::{Challenge, Limits, QueueLoads, Step};
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Variant::node);
+    let steps = Step::all(Strategy::node);
     Challenge {
         // Slow jobs keep the number of jobs in a run small.
         options: &[("ms-per-unit", "100")],

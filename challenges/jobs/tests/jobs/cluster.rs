@@ -8,8 +8,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
 use eddy_harness::workload::{self, JobsAnalysis, Settings, Slow};
 use glomers::Context;
-use jobs::Jobs;
-use jobs::policy::Kind;
+use jobs::Strategy;
 
 /// The number of nodes in a cluster.
 pub const NODES: usize = 5;
@@ -61,10 +60,21 @@ impl Scenario {
     }
 }
 
+/// The strategies that run the hardened balancer, each with its own policy.
+pub const POLICIES: [Strategy; 7] = [
+    Strategy::Random,
+    Strategy::RoundRobin,
+    Strategy::WeightedRoundRobin,
+    Strategy::LeastConnections,
+    Strategy::LeastResponseTime,
+    Strategy::TwoChoices,
+    Strategy::Hardened,
+];
+
 /// Returns a cluster whose nodes use `policy`. The scenario determines which faults are injected.
-pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
+pub fn cluster(seed: Seed, policy: Strategy, scenario: Scenario) -> Simulation {
     let simulation = Simulation::new(seed)
-        .nodes(NODES, move |cx: &Context| Jobs::new(cx, policy))
+        .nodes(NODES, move |cx: &Context| policy.node(cx))
         .latency(Latency::constant(LATENCY));
     match scenario.fault() {
         Some(fault) => simulation.nemesis(fault),

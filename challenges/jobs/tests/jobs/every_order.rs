@@ -4,8 +4,7 @@ use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
-use jobs::Jobs;
-use jobs::policy::Kind;
+use jobs::Strategy;
 
 /// A client submits two jobs to node `n0`. That node may run each job itself or forward it to `n1`.
 #[test]
@@ -20,7 +19,7 @@ fn each_job_runs_once_in_every_schedule() {
         let load = Load::of(workload::Jobs)
             .client(0, [r#"job {:job "j0" :units 2 :node "n0"}"#])
             .client(0, [r#"job {:job "j1" :units 3 :node "n0"}"#]);
-        let make_node = |cx: &Context| Jobs::new(cx, Kind::Best);
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx);
         schedule
             .simulation()
             .nodes(2, make_node)

@@ -4,9 +4,9 @@
 
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, for_seeds, secs};
-use jobs::policy::Kind;
+use jobs::Strategy;
 
-use crate::cluster::{Scenario, analysis, cluster, load};
+use crate::cluster::{POLICIES, Scenario, analysis, cluster, load};
 
 /// Runs the scenario once with each policy. Asserts that every run is valid and satisfies `is_as_expected`.
 fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> bool) {
@@ -16,7 +16,7 @@ fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> b
         _ => secs(7),
     };
     for_seeds(1, |seed| {
-        for policy in Kind::ALL {
+        for policy in POLICIES {
             // The jobs need half of the cluster's capacity.
             let load = load(scenario, 0.5)
                 .time_limit(time_limit)
@@ -59,8 +59,8 @@ fn only_jobs_affected_by_a_pause_run_twice() {
 }
 
 /// A job's *slowdown* is its response time divided by its service time. This test compares the p99 slowdown of the
-/// policy `Kind::Best` with that of two reference schedulers. The *ideal* scheduler can preempt jobs. The *central*
-/// scheduler has one queue for the whole cluster, but cannot preempt jobs. `Kind::Best` cannot preempt jobs either, so
+/// policy `Strategy::Hardened` with that of two reference schedulers. The *ideal* scheduler can preempt jobs. The *central*
+/// scheduler has one queue for the whole cluster, but cannot preempt jobs. `Strategy::Hardened` cannot preempt jobs either, so
 /// it comes close to the ideal scheduler only at low load.
 #[test]
 fn best_policy_is_close_to_reference_schedulers() {
@@ -79,7 +79,7 @@ fn best_policy_is_close_to_reference_schedulers() {
     // A percentile of one run is a statistic, so its sample is fixed. Other seeds give ratios of about 1.1 too.
     let seed = Seed(0);
     for (scenario, utilization) in cases.iter().flatten().copied() {
-        let run = cluster(seed, Kind::Best, scenario)
+        let run = cluster(seed, Strategy::Hardened, scenario)
             .run(load(scenario, utilization).time_limit(secs(12)));
         run.assert_valid();
         let analysis = analysis(&run);

@@ -8,7 +8,7 @@ use eddy_harness::history::Operation;
 use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Pause, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
-use jobs::policy::Kind;
+use jobs::Strategy;
 
 use crate::cluster::{LATENCY, NODES, Scenario, analysis, cluster, load};
 
@@ -77,7 +77,7 @@ fn assert_recovers_within(bound: Duration, latency: Duration) {
         ];
         for fault in faults {
             // All nodes have equal capacity, and the jobs need 70% of the cluster's capacity.
-            let run = cluster(seed, Kind::Best, Scenario::Equal)
+            let run = cluster(seed, Strategy::Hardened, Scenario::Equal)
                 .latency(Latency::constant(latency))
                 .nemesis(fault)
                 .run(
@@ -110,7 +110,7 @@ fn cluster_on_a_slow_network_recovers_within_the_bound() {
 /// The clients of the 670 jobs that n0 missed are still waiting for their timeouts when the new jobs arrive.
 #[test]
 fn restarted_entry_node_serves_new_jobs_at_once() {
-    let run = cluster(1.into(), Kind::Best, Scenario::Equal)
+    let run = cluster(1.into(), Strategy::Hardened, Scenario::Equal)
         .nemesis(Kill::of(Target::Node(0)).between(secs(1), secs(3)))
         .run(
             load(Scenario::Equal, 0.7)

@@ -1,15 +1,14 @@
 //! Tests how a node handles invalid requests.
 
 use glomers::Context;
-use jobs::Jobs;
-use jobs::policy::Kind;
+use jobs::Strategy;
 use serde_json::json;
 
 use test_support::controlled_node::ControlledNode;
 
 #[test]
 fn capacity_of_zero_slots_is_rejected() {
-    let make_node = |cx: &Context| Jobs::new(cx, Kind::Best);
+    let make_node = |cx: &Context| Strategy::Hardened.node(cx);
     let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
     node.send(
         "c1",

@@ -9,7 +9,7 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use glomers::{AnyNode, Context};
-use jobs::Variant;
+use jobs::Strategy;
 use serde_json::json;
 use test_support::controlled_node::ControlledNode;
 
@@ -17,7 +17,7 @@ use crate::cluster::{LATENCY, NODES, Scenario, analysis, load};
 use crate::swarm::swarm;
 
 fn node(cx: &Context) -> AnyNode {
-    Variant::Simple.node(cx)
+    Strategy::Simple.node(cx)
 }
 
 fn cluster() -> Simulation {

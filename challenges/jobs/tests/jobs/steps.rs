@@ -6,12 +6,11 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, secs};
 use eddy_harness::workload::JobsAnalysis;
 use glomers::Context;
-use jobs::Variant;
-use jobs::policy::Kind;
+use jobs::Strategy;
 
 use crate::cluster::{LATENCY, NODES, Scenario, analysis, cluster, load};
 
-fn step_cluster(step: Variant) -> Simulation {
+fn step_cluster(step: Strategy) -> Simulation {
     Simulation::new(Seed(1))
         .nodes(NODES, move |cx: &Context| step.node(cx))
         .latency(Latency::constant(LATENCY))
@@ -19,7 +18,7 @@ fn step_cluster(step: Variant) -> Simulation {
 
 #[test]
 fn second_sample_keeps_small_workers_from_being_overloaded() {
-    let [one, two] = [Variant::OneSample, Variant::TwoSamples].map(|step| {
+    let [one, two] = [Strategy::OneSample, Strategy::TwoSamples].map(|step| {
         let run = step_cluster(step).run(load(Scenario::Unequal, 0.7).time_limit(secs(6)));
         run.assert_valid();
         analysis(&run).slowdown(0.99).expect("jobs ran")
@@ -30,7 +29,7 @@ fn second_sample_keeps_small_workers_from_being_overloaded() {
 /// All jobs arrive at n0, so no client depends on the dead node itself.
 #[test]
 fn dead_worker_loses_jobs_unless_they_move() {
-    let [without_moving, with_moving] = [Variant::TwoSamples, Variant::Simple].map(|step| {
+    let [without_moving, with_moving] = [Strategy::TwoSamples, Strategy::Simple].map(|step| {
         let load = load(Scenario::Equal, 0.3).option("skew", 1.0);
         let run = step_cluster(step)
             .nemesis(Kill::of(Target::Node(3)).between(secs(1), secs(3)))
@@ -42,7 +41,7 @@ fn dead_worker_loses_jobs_unless_they_move() {
 }
 
 /// Returns the analysis of a run whose load is 70% of the cluster's capacity.
-fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
+fn analyze(policy: Strategy, scenario: Scenario) -> JobsAnalysis {
     let load = load(scenario, 0.7).time_limit(secs(12));
     let run = cluster(1.into(), policy, scenario).run(load);
     run.assert_valid();
@@ -52,7 +51,7 @@ fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
 }
 
 /// Returns the p99 slowdown. A job's slowdown is its response time divided by its service time.
-fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
+fn p99_slowdown(policy: Strategy, scenario: Scenario) -> f64 {
     let slowdown = analyze(policy, scenario).slowdown(0.99);
     slowdown.expect("jobs ran")
 }
@@ -64,7 +63,12 @@ fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
 /// nearly as fast as the central scheduler.
 #[test]
 fn each_policy_lowers_p99_slowdown() {
-    let policies = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];
+    let policies = [
+        Strategy::Random,
+        Strategy::RoundRobin,
+        Strategy::TwoChoices,
+        Strategy::Hardened,
+    ];
     let ratios_to_central = policies.map(|policy| {
         let ratio = analyze(policy, Scenario::Equal).ratio_to_central();
         ratio.expect("jobs ran")
@@ -77,8 +81,8 @@ fn each_policy_lowers_p99_slowdown() {
 
 #[test]
 fn two_choices_handles_unequal_workers_better_than_round_robin() {
-    let round_robin = p99_slowdown(Kind::RoundRobin, Scenario::Unequal);
-    let two_choices = p99_slowdown(Kind::TwoChoices, Scenario::Unequal);
+    let round_robin = p99_slowdown(Strategy::RoundRobin, Scenario::Unequal);
+    let two_choices = p99_slowdown(Strategy::TwoChoices, Scenario::Unequal);
     assert!(round_robin > 100.0, "{round_robin}");
     assert!(two_choices < 50.0, "{two_choices}");
 }

@@ -5,8 +5,7 @@ use eddy_harness::check::Verdict;
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
-use jobs::Jobs;
-use jobs::policy::Kind;
+use jobs::Strategy;
 
 /// Returns the swarm. Each run lasts 12 s, and the last 4 s are free of faults.
 pub fn swarm() -> Swarm {
@@ -19,7 +18,7 @@ pub fn swarm() -> Swarm {
 
 /// Runs a policy with a random utilization and a random *skew*. The skew is the fraction of jobs that arrive at the
 /// first node.
-pub fn run(config: &Configuration, policy: Kind) -> Run {
+pub fn run(config: &Configuration, policy: Strategy) -> Run {
     let mut rng = config.rng();
     let utilization = rng.random_range(0.1..0.8);
     let skew = rng.random_range(0.0..=1.0);
@@ -29,7 +28,7 @@ pub fn run(config: &Configuration, policy: Kind) -> Run {
         .option("skew", skew);
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| Jobs::new(cx, policy))
+        .nodes(config.nodes, move |cx: &Context| policy.node(cx))
         .note(format_args!("load {utilization:.2}, skew {skew:.2}"))
         .run(load)
 }
@@ -38,7 +37,7 @@ pub fn run(config: &Configuration, policy: Kind) -> Run {
 #[ignore = "a long search"]
 fn best_policy_is_safe_under_random_faults() {
     swarm().for_each(10, |config| {
-        let run = run(config, Kind::Best);
+        let run = run(config, Strategy::Hardened);
         // After a kill, accept an unknown verdict, because the checker may have no jobs to check. The killed node
         // forgets the jobs that it ran. If all clients are waiting for that node, no new jobs are submitted either.
         let verdict = run.results().workload().verdict();
@@ -51,5 +50,5 @@ fn best_policy_is_safe_under_random_faults() {
 #[test]
 #[ignore = "a long search"]
 fn same_seed_produces_identical_runs() {
-    swarm().assert_repeatable(2, |config| run(config, Kind::Best));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Hardened));
 }

@@ -6,9 +6,9 @@ mod cluster;
 use std::io::{self, Write, stdout};
 
 use clap::Parser;
-use jobs::policy::Kind;
+use jobs::Strategy;
 
-use cluster::{Scenario, analysis, cluster, load};
+use cluster::{POLICIES, Scenario, analysis, cluster, load};
 
 const SCENARIOS: [Scenario; 5] = [
     Scenario::Equal,
@@ -34,7 +34,7 @@ struct Arguments {
 
     /// The policies to compare; all by default.
     #[arg(value_enum)]
-    policies: Vec<Kind>,
+    policies: Vec<Strategy>,
 }
 
 /// The worst value of each metric over several runs.
@@ -54,7 +54,7 @@ struct WorstMetrics {
     invalid_runs: usize,
 }
 
-fn measure(policy: Kind, scenario: Scenario, utilization: f64, seeds: u64) -> WorstMetrics {
+fn measure(policy: Strategy, scenario: Scenario, utilization: f64, seeds: u64) -> WorstMetrics {
     let mut worst = WorstMetrics::default();
     for seed in 0..seeds {
         let run = cluster(seed.into(), policy, scenario).run(load(scenario, utilization));
@@ -84,7 +84,7 @@ fn measure(policy: Kind, scenario: Scenario, utilization: f64, seeds: u64) -> Wo
 fn main() -> io::Result<()> {
     let mut arguments = Arguments::parse();
     if arguments.policies.is_empty() {
-        arguments.policies = Kind::ALL.to_vec();
+        arguments.policies = POLICIES.to_vec();
     }
     let mut out = stdout();
     let load_headings = UTILIZATIONS.map(|utilization| format!(" {:.0} % |", utilization * 100.0));

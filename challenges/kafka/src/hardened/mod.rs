@@ -169,20 +169,27 @@ pub struct Kafka {
 
 impl Kafka {
     /// Creates a node with empty logs.
-    pub fn new(cx: &Context, settings: Settings) -> Self {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error unless [`Settings::min_in_sync`] is between 1 and the number of replicas.
+    pub fn new(cx: &Context, settings: Settings) -> Result<Self> {
         let nodes = cx.nodes();
+        settings
+            .check(nodes.len())
+            .map_err(Error::malformed_request)?;
         let own_index = nodes
             .iter()
             .position(|node| **node == *cx.id())
             .expect("the node list contains this node");
-        let mut broker = Broker::new(own_index, nodes.len(), settings.for_nodes(nodes.len()));
+        let mut broker = Broker::new(own_index, nodes.len(), settings);
         let now = Instant::now();
         let is_single_node = nodes.len() == 1;
         if is_single_node {
             // In a one-node cluster, the node skips the registration and always runs as incarnation 1.
             broker.start(1, now);
         }
-        Self {
+        Ok(Self {
             broker: RefCell::new(broker),
             is_started: Cell::new(is_single_node),
             start_signal: Notify::new(),
@@ -190,21 +197,7 @@ impl Kafka {
             timer_deadline: Cell::new(None),
             proposal_signal: Notify::new(),
             report_throttle: RefCell::new(Throttle::new(now)),
-        }
-    }
-
-    /// Lets a shard commit with `count` in-sync replicas, instead of one more than the largest minority.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error unless `count` is between 1 and the number of replicas.
-    #[doc(hidden)]
-    pub fn with_min_in_sync(mut self, count: usize) -> Result<Self> {
-        self.broker
-            .get_mut()
-            .set_min_in_sync(count)
-            .map_err(Error::malformed_request)?;
-        Ok(self)
+        })
     }
 
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {

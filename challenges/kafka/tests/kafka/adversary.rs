@@ -5,7 +5,7 @@ use eddy_harness::check::log::ErrorType;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 
 use crate::analysis;
 use test_support::attack::{
@@ -21,7 +21,9 @@ fn swarm() -> Swarm {
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(config.nodes, move |cx: &Context| {
+            strategy.node(cx, Settings::default())
+        })
         .run(config.load())
 }
 

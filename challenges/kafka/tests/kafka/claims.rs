@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use eddy_harness::analysis::ending::Ending;
 use eddy_harness::workload;
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Strategy::node);
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Settings::default()));
     Challenge {
         simple_limits: Some(|_| Limits {
             max_latency: Duration::MAX,

@@ -103,7 +103,11 @@ fn two_of_five_nodes_refuse_a_send_that_their_crash_would_lose() {
 
 #[test]
 fn with_a_minimum_of_two_replicas_two_nodes_acknowledge_a_send_and_lose_it() {
-    let make_node = |cx: &Context| Kafka::new(cx, Settings::for_cluster(5)).with_min_in_sync(2);
+    let settings = Settings {
+        min_in_sync: Some(2),
+        ..Settings::default()
+    };
+    let make_node = move |cx: &Context| Kafka::new(cx, settings);
     let cluster = Simulation::new(1).nodes(5, make_node);
     let run = run(cluster, two_of_five_go_on_alone_and_crash());
     let acks = messages(&run, "send_ok");

@@ -10,12 +10,12 @@ use eddy_harness::simulation::{FaultKind, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::AnyNode;
 use glomers::prelude::*;
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 
 use super::{assert_all_ok, load, node_of, requests};
 
-fn node(cx: &Context) -> AnyNode {
-    Strategy::Failover.node(cx)
+fn node(cx: &Context) -> glomers::Result<AnyNode> {
+    Strategy::Failover.node(cx, Settings::default())
 }
 
 fn three_nodes(seed: Seed) -> Simulation {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use glomers::Context;
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
@@ -25,7 +25,7 @@ fn member(node: &str) -> Value {
 impl Cluster {
     /// Returns a cluster of three nodes, which n0 leads in epoch 1.
     fn with_in_sync_followers(followers: &[&str]) -> Self {
-        let make_node = |cx: &Context| Strategy::Failover.node(cx);
+        let make_node = |cx: &Context| Strategy::Failover.node(cx, Settings::default());
         let mut cluster = Self {
             n0: ControlledNode::start("n0", &["n0", "n1", "n2"], make_node).unwrap(),
             record: Value::Null,

@@ -28,7 +28,7 @@ use kafka::{Kafka, Settings};
 
 /// Returns a cluster with default settings.
 fn cluster(seed: Seed, node_count: usize) -> Simulation {
-    cluster_with(Settings::for_cluster(node_count), seed, node_count)
+    cluster_with(Settings::default(), seed, node_count)
 }
 
 fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
@@ -39,7 +39,7 @@ fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation
 /// follower.
 fn one_replica() -> Settings {
     Settings {
-        replicas: 1,
+        replicas: Some(1),
         ..Settings::default()
     }
 }

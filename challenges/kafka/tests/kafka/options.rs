@@ -55,7 +55,11 @@ fn option_of_another_strategy_gets_a_warning() {
 
 #[test]
 fn minimum_above_the_number_of_replicas_fails_at_init() {
-    let make_node = |cx: &Context| Kafka::new(cx, Settings::default()).with_min_in_sync(3);
+    let settings = Settings {
+        min_in_sync: Some(3),
+        ..Settings::default()
+    };
+    let make_node = move |cx: &Context| Kafka::new(cx, settings);
     let error = ControlledNode::start("n0", &["n0", "n1"], make_node).err();
     let expected =
         "--min-in-sync is 3, but must be between 1 and the number of replicas, which is 2";

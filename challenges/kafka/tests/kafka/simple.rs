@@ -6,13 +6,13 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
 
-fn node(cx: &Context) -> AnyNode {
-    Strategy::Simple.node(cx)
+fn node(cx: &Context) -> glomers::Result<AnyNode> {
+    Strategy::Simple.node(cx, Settings::default())
 }
 
 #[test]

@@ -13,7 +13,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, WarningKind, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
-use kafka::strategy::Strategy;
+use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
@@ -23,7 +23,9 @@ use super::{Outcomes, analysis, load, requests};
 /// other event could occur in between.
 fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(nodes, move |cx: &Context| {
+            strategy.node(cx, Settings::default())
+        })
         .latency(Latency::constant(ms(1)))
 }
 
@@ -77,7 +79,9 @@ fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
 }
 
 /// Returns the kinds of the warnings of a short run with the recovery check, which `eddy test` also performs.
-fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<WarningKind> {
+fn warnings(
+    make_node: impl Fn(&Context) -> glomers::Result<AnyNode> + Clone + 'static,
+) -> Vec<WarningKind> {
     let run = Simulation::new(1)
         .nodes(2, make_node)
         .latency(Latency::constant(ms(1)))
@@ -87,36 +91,11 @@ fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<Wa
     run.warnings().iter().map(|warning| warning.kind).collect()
 }
 
-/// The library's step has compare-and-set, but keeps committed offsets in memory, like the first half of step 3.
-#[test]
-fn committed_offsets_in_memory_are_not_listed_on_another_node() {
-    let warnings = warnings(|cx| kafka::Strategy::CompareAndSet.node(cx));
-    assert!(
-        warnings.contains(&WarningKind::UnreplicatedOffset),
-        "{warnings:?}"
-    );
-}
-
 #[test]
 fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
     for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
-        let warnings = warnings(move |cx| step.node(cx));
+        let warnings = warnings(move |cx| step.node(cx, Settings::default()));
         assert!(warnings.is_empty(), "{step:?}: {warnings:?}");
-    }
-}
-
-#[test]
-fn library_steps_are_valid_on_two_nodes() {
-    for step in [
-        kafka::Strategy::CompareAndSet,
-        kafka::Strategy::Leader,
-        kafka::Strategy::Copies,
-    ] {
-        Simulation::new(1)
-            .nodes(2, move |cx: &Context| step.node(cx))
-            .latency(Latency::constant(ms(1)))
-            .run(load(2, 100.0).time_limit(secs(2)))
-            .assert_valid();
     }
 }
 
@@ -167,7 +146,7 @@ fn message_with_an_integer_beyond_64_bits_is_refused() {
     ];
     for step in steps {
         for (msg, is_refused) in cases {
-            let make_node = move |cx: &Context| step.node(cx);
+            let make_node = move |cx: &Context| step.node(cx, Settings::default());
             let mut node = ControlledNode::start("n0", &["n0"], make_node).unwrap();
             let body = format!(r#"{{"type": "send", "msg_id": 1, "key": "a", "msg": {msg}}}"#);
             node.deliver(format!(r#"{{"src": "c1", "dest": "n0", "body": {body}}}"#));

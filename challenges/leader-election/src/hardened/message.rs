@@ -4,7 +4,9 @@
 use raft::Note;
 use serde::{Deserialize, Serialize};
 
-use crate::Term;
+/// A number that identifies a period of leadership. Each term should have at most one leader, and a new leader should
+/// have a higher term than all earlier leaders.
+pub type Term = u64;
 
 /// The wire format of a packet. If `admission` is `None`, the JSON is the same as for the bare packet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,15 +18,6 @@ pub struct Envelope {
     /// an earlier vote, so the protocol decides when such a node can safely vote again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admission: Option<Note>,
-}
-
-impl From<Packet> for Envelope {
-    fn from(packet: Packet) -> Self {
-        Self {
-            packet,
-            admission: None,
-        }
-    }
 }
 
 /// A message and its term.

@@ -2,14 +2,14 @@
 //!
 //! A leader claims leadership only while its lease is valid according to its own monotonic clock. Until the lease
 //! expires, a majority of the nodes refuses to vote for another node. The only assumption is that the rates of the
-//! nodes' monotonic clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
+//! nodes' monotonic clocks differ by at most 1% ([`timing::CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
 //! [`Elector`] implements the algorithm. The node, [`Lease`], sends the elector's messages, and persists the term and
 //! the vote in the `raft` crate's write-ahead log.
 
 pub(crate) mod clock;
 mod elector;
-pub mod message;
+pub(crate) mod message;
 mod timing;
 
 use std::cell::{Cell, RefCell};
@@ -19,12 +19,12 @@ use glomers::prelude::*;
 use raft::{Admission, Command, Disk, Outbound, Record, Recovered, Wal};
 use tokio::sync::Notify;
 
-pub use elector::{Elector, Output};
-pub use timing::{CLOCK_RATE_ERROR, Timing};
+pub use timing::Timing;
 
 use crate::watched::report_election_state;
-use crate::{Clock, Term};
-use message::{Envelope, Packet};
+use clock::Clock;
+use elector::{Elector, Output};
+use message::{Envelope, Packet, Term};
 
 /// When the write-ahead log exceeds this size, it is rewritten to hold only the latest term and vote. The log reaches
 /// this size after about a thousand elections.
@@ -59,7 +59,7 @@ pub struct Lease {
     /// A filter on the elector's messages. A node with an empty disk may have forgotten an earlier vote, so the filter
     /// keeps such a node from voting until voting is safe again.
     admission: RefCell<Admission<Elector>>,
-    /// The write-ahead log, or `None` after `run` has taken it.
+    /// The write-ahead log, or `None` after `background` has taken it.
     wal: Cell<Option<Wal>>,
     /// The term that is stored on disk. Replies to clients never contain a later term, because the node could forget
     /// that term in a crash.
@@ -106,7 +106,13 @@ impl Node for Lease {
     }
 
     async fn background(&self, cx: &Context) {
-        self.run(cx).await;
+        let wal = self.wal.take().expect("`background` is called only once");
+        let text = match self.run_event_loop(cx, wal).await {
+            Ok(admission_failure) => admission_failure,
+            // The content of the disk is now unknown, so the node must not vote or lead again.
+            Err(e) => format!("the disk failed: {e}"),
+        };
+        cx.fail(Error::crash(text));
     }
 }
 
@@ -148,13 +154,13 @@ impl Lease {
 
     /// Returns the current leader and its term, or `None` if no leader is known. The caller must reply to the client
     /// immediately, because the lease could expire during any delay.
-    pub(crate) fn leader(&self) -> Option<(NodeId, Term)> {
+    fn leader(&self) -> Option<(NodeId, Term)> {
         let current_leader = self.elector.borrow().leader(self.clock.now());
         current_leader.filter(|(_, term)| *term <= self.durable_term.get())
     }
 
     /// Handles a message from another node.
-    pub(crate) fn receive(&self, cx: &Context, envelope: Envelope) {
+    fn receive(&self, cx: &Context, envelope: Envelope) {
         let now = self.clock.now();
         let from = NodeId::from(cx.sender());
         let mut elector = self.elector.borrow_mut();
@@ -167,17 +173,6 @@ impl Lease {
             envelope.admission,
         );
         self.state_changed.notify_one();
-    }
-
-    /// Runs the node. Call this from `Node::background`.
-    pub(crate) async fn run(&self, cx: &Context) {
-        let wal = self.wal.take().expect("`run` is called only once");
-        let text = match self.run_event_loop(cx, wal).await {
-            Ok(admission_failure) => admission_failure,
-            // The content of the disk is now unknown, so the node must not vote or lead again.
-            Err(e) => format!("the disk failed: {e}"),
-        };
-        cx.fail(Error::crash(text));
     }
 
     fn report_state(&self, cx: &Context) {

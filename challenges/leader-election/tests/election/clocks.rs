@@ -7,7 +7,7 @@ use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use leader_election::Timing;
 
 use crate::cluster::{
-    LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Variant, analysis, load, node_factory,
+    LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, node_factory,
 };
 
 /// Runs a cluster in which the clock of `node` runs at `1 / factor` times the normal speed. The winner of the first
@@ -30,7 +30,7 @@ fn run_with_drift(seed: Seed, node: usize, factor: f64) -> Run {
     };
     let partition = LeaderNemesis::new(LeaderFault::Isolate, &claim).between(secs(2), secs(6));
     Simulation::new(seed)
-        .nodes(3, node_factory(Variant::Hardened, options, &claim))
+        .nodes(3, node_factory(Strategy::Hardened, options, &claim))
         .latency(Latency::constant(ms(0)))
         .nemesis(partition)
         .run(load(3).rate(3000.0).time_limit(secs(8)))

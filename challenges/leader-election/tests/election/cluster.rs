@@ -1,6 +1,6 @@
 //! Helpers for the tests: a simulated cluster that can run any election strategy, and faults that target the leader.
 
-// `Variant::node` hides a node's type, but `ObservedNode` has to look at its replies.
+// `Strategy::node` hides a node's type, but `ObservedNode` has to look at its replies.
 #[path = "../../src/programs/mod.rs"]
 mod programs;
 
@@ -20,7 +20,7 @@ use raft::Disks;
 use serde_json::json;
 
 use self::programs::{step1_first_live, step2_bully, step3_majority};
-pub use leader_election::Variant;
+pub use leader_election::Strategy;
 
 /// The one-way network latency.
 pub const LATENCY: Duration = ms(10);
@@ -90,17 +90,17 @@ impl Default for LeaseOptions {
 
 /// Returns a function that creates each node of a cluster. The one-file solution has its own in `simple.rs`.
 pub fn node_factory(
-    strategy: Variant,
+    strategy: Strategy,
     options: LeaseOptions,
     claim: &LatestClaim,
 ) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     let claim = claim.clone();
     move |cx: &Context| {
         Ok(match strategy {
-            Variant::FirstLive => claim.observe(step1_first_live::MyNode::new(cx)),
-            Variant::Bully => claim.observe(step2_bully::MyNode::new(cx)),
-            Variant::Majority => claim.observe(step3_majority::MyNode::new(cx)),
-            Variant::Hardened => {
+            Strategy::FirstLive => claim.observe(step1_first_live::MyNode::new(cx)),
+            Strategy::Bully => claim.observe(step2_bully::MyNode::new(cx)),
+            Strategy::Majority => claim.observe(step3_majority::MyNode::new(cx)),
+            Strategy::Hardened => {
                 let disk = options.disks.open(cx.id(), &mut cx.rng());
                 let rate = options.clock_rates.get(node_index(cx)).copied();
                 let clock = Clock::at_rate(rate.unwrap_or(1.0));
@@ -112,7 +112,7 @@ pub fn node_factory(
 }
 
 /// Creates a cluster of `node_count` nodes with a network latency of [`LATENCY`].
-pub fn cluster(seed: Seed, strategy: Variant, node_count: usize) -> (Simulation, LatestClaim) {
+pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation, LatestClaim) {
     let claim = LatestClaim::default();
     let make_node = node_factory(strategy, LeaseOptions::default(), &claim);
     let simulation = Simulation::new(seed)

@@ -11,13 +11,13 @@ use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use glomers::prelude::Value;
 
 use crate::cluster::{
-    LeaderFault, LeaderNemesis, Variant, analysis, cluster, load, messages_per_node_per_second,
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_per_second,
 };
 
 #[test]
 fn fault_free_cluster_meets_message_rate_target() {
     for_seeds(2, |seed| {
-        let (simulation, _) = cluster(seed, Variant::Hardened, 5);
+        let (simulation, _) = cluster(seed, Strategy::Hardened, 5);
         let run = simulation.run(load(5).time_limit(secs(60)));
         run.assert_valid();
         let message_rate = messages_per_node_per_second(&run, 5);
@@ -26,7 +26,7 @@ fn fault_free_cluster_meets_message_rate_target() {
 }
 
 /// Returns the mean number of messages that are needed to elect a new leader after a crash.
-fn mean_election_messages(strategy: Variant, node_count: usize) -> f64 {
+fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
     let message_counts = seeds.clone().map(|seed| {
         // `latest_claim` tracks which node most recently claimed to be the leader, so that the nemesis can kill it.
@@ -87,8 +87,8 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
 #[test]
 fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
     for n in [5, 25] {
-        let [bully, lease] =
-            [Variant::Bully, Variant::Hardened].map(|strategy| mean_election_messages(strategy, n));
+        let [bully, lease] = [Strategy::Bully, Strategy::Hardened]
+            .map(|strategy| mean_election_messages(strategy, n));
         eprintln!("{n} nodes: bully {bully} messages, lease {lease} messages");
         assert_eq!(bully, (n * (n - 1)) as f64);
         assert_eq!(lease, (5 * n - 7) as f64);
@@ -96,7 +96,7 @@ fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
 }
 
 /// Returns the failover times from a few runs of one strategy, in ascending order.
-fn failover_times(strategy: Variant) -> Vec<Duration> {
+fn failover_times(strategy: Strategy) -> Vec<Duration> {
     let mut failovers = Vec::new();
     for seed in 0..5 {
         let (simulation, latest_claim) = cluster(seed.into(), strategy, 5);
@@ -112,7 +112,7 @@ fn failover_times(strategy: Variant) -> Vec<Duration> {
 fn lease_failover_time_is_comparable_to_bully() {
     let median = |failovers: &[Duration]| failovers[failovers.len() / 2];
     let [lease_failovers, bully_failovers] =
-        [Variant::Hardened, Variant::Bully].map(failover_times);
+        [Strategy::Hardened, Strategy::Bully].map(failover_times);
     eprintln!(
         "lease {:?} {:?}, bully {:?} {:?}",
         median(&lease_failovers),
@@ -127,7 +127,7 @@ fn lease_failover_time_is_comparable_to_bully() {
 #[test]
 fn lease_failover_takes_one_promise_and_one_election() {
     for_seeds(4, |seed| {
-        let (simulation, latest_claim) = cluster(seed, Variant::Hardened, 5);
+        let (simulation, latest_claim) = cluster(seed, Strategy::Hardened, 5);
         let killed_at = secs(2) + ms(seed.0 * 137 % 700);
         let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).between(killed_at, secs(5));
         let run = simulation

@@ -5,7 +5,7 @@ use eddy_harness::simulation::{Load, secs};
 use eddy_harness::workload;
 use raft::Disks;
 
-use crate::cluster::{LatestClaim, LeaseOptions, Variant, node_factory};
+use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};
 
 /// The nodes share one clock, because leases assume that all clocks run at about the same rate. In each schedule, up to
 /// two timeouts may fire. In long test runs (`make sim`), one message may also be lost.
@@ -23,7 +23,7 @@ fn no_schedule_causes_split_brain() {
             ..LeaseOptions::default()
         };
         // `LatestClaim` records which node most recently claimed to be the leader. This test does not read it.
-        let make_node = node_factory(Variant::Hardened, options, &LatestClaim::default());
+        let make_node = node_factory(Strategy::Hardened, options, &LatestClaim::default());
         // Client 0 asks `n0` who the leader is, and client 1 asks `n1`.
         let load = Load::of(workload::LeaderElection)
             .client(0, ["leader \"n0\""])

@@ -7,7 +7,7 @@ use eddy_harness::nemesis::{
 };
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 
-use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Variant, analysis, cluster, load};
+use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
 /// The default number of seeds per scenario. `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 4;
@@ -25,7 +25,7 @@ fn assert_lease_survives(
     faults_had_effect: fn(&Run) -> bool,
 ) {
     for_seeds(SEEDS, |seed| {
-        let (simulation, latest_claim) = cluster(seed, Variant::Hardened, 5);
+        let (simulation, latest_claim) = cluster(seed, Strategy::Hardened, 5);
         let run = make_schedules(&latest_claim)
             .into_iter()
             .fold(simulation, |simulation, schedule| {
@@ -44,7 +44,7 @@ fn assert_lease_survives(
 fn fault_free_cluster_keeps_its_first_leader() {
     for_seeds(SEEDS, |seed| {
         for node_count in [1, 2, 3, 5] {
-            let (simulation, _) = cluster(seed, Variant::Hardened, node_count);
+            let (simulation, _) = cluster(seed, Strategy::Hardened, node_count);
             let run = simulation.run(load(node_count));
             run.assert_valid();
             assert_eq!(analysis(&run).tenures().len(), 1);

@@ -4,7 +4,6 @@ mod adversary;
 mod claims;
 mod clocks;
 mod cluster;
-mod compat;
 mod cost;
 mod data_dir;
 mod every_order;

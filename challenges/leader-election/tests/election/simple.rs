@@ -9,7 +9,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Simulation, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context, Result};
-use leader_election::{Clock, Timing, Variant};
+use leader_election::{Clock, Strategy, Timing};
 use raft::MemoryDisk;
 use serde_json::{Value, json};
 use test_support::attack::{Traffic, assert_survives};
@@ -20,7 +20,7 @@ use crate::swarm::swarm;
 
 fn node(cx: &Context) -> Result<AnyNode> {
     let no_disk = || -> Result<MemoryDisk> { panic!("the one-file solution needs no disk") };
-    Variant::Simple.node(cx, no_disk, Timing::default(), Clock::at_rate(1.0))
+    Strategy::Simple.node(cx, no_disk, Timing::default(), Clock::at_rate(1.0))
 }
 
 /// Runs a configuration with wall clocks that are as wrong as the solution allows.

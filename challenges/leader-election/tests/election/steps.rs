@@ -6,14 +6,14 @@ use eddy_harness::nemesis::Fault;
 use eddy_harness::simulation::{ms, secs};
 use eddy_harness::steering::Schedule;
 
-use crate::cluster::{LeaderFault, LeaderNemesis, Variant, analysis, cluster, load};
+use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
 /// The strategies that allow split brain (two leaders at once) under some fault.
-const UNSAFE_STRATEGIES: [Variant; 3] = [Variant::FirstLive, Variant::Bully, Variant::Majority];
+const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
 /// Tries up to five seeds, and returns whether the fault causes split brain in at least one run. Each run uses three
 /// nodes, and the fault hits their leader for three seconds. The checker's explanation of each run is printed.
-fn causes_split_brain(strategy: Variant, fault: LeaderFault) -> bool {
+fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         // `latest_claim` tracks which node last claimed to be the leader, so that the nemesis can target that node.
         let (simulation, latest_claim) = cluster(seed.into(), strategy, 3);
@@ -59,20 +59,26 @@ fn crashed_leader_is_replaced() {
 
 #[test]
 fn partition_or_pause_causes_split_brain_in_first_live_strategy() {
-    assert!(causes_split_brain(Variant::FirstLive, LeaderFault::Isolate));
-    assert!(causes_split_brain(Variant::FirstLive, LeaderFault::Pause));
+    assert!(causes_split_brain(
+        Strategy::FirstLive,
+        LeaderFault::Isolate
+    ));
+    assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Pause));
 }
 
 #[test]
 fn bully_strategy_tolerates_pause_but_not_partition() {
-    assert!(!causes_split_brain(Variant::Bully, LeaderFault::Pause));
-    assert!(causes_split_brain(Variant::Bully, LeaderFault::Isolate));
+    assert!(!causes_split_brain(Strategy::Bully, LeaderFault::Pause));
+    assert!(causes_split_brain(Strategy::Bully, LeaderFault::Isolate));
 }
 
 #[test]
 fn majority_strategy_tolerates_pause_and_partition() {
-    assert!(!causes_split_brain(Variant::Majority, LeaderFault::Pause));
-    assert!(!causes_split_brain(Variant::Majority, LeaderFault::Isolate));
+    assert!(!causes_split_brain(Strategy::Majority, LeaderFault::Pause));
+    assert!(!causes_split_brain(
+        Strategy::Majority,
+        LeaderFault::Isolate
+    ));
 }
 
 /// n1 leads when n2 restarts. n2 wins n0 over, but cannot reach n1. The README illustrates this scenario.
@@ -93,12 +99,15 @@ fn voter_that_changes_sides_causes_split_brain_in_majority_strategy() {
             .run(load(3).time_limit(secs(8)));
         analysis(&run).split_brain()
     };
-    assert!(split_brain(Variant::Majority) > ms(300));
-    assert_eq!(split_brain(Variant::Hardened), ms(0));
+    assert!(split_brain(Strategy::Majority) > ms(300));
+    assert_eq!(split_brain(Strategy::Hardened), ms(0));
 }
 
 #[test]
 fn lease_strategy_tolerates_partition_and_pause() {
-    assert!(!causes_split_brain(Variant::Hardened, LeaderFault::Isolate));
-    assert!(!causes_split_brain(Variant::Hardened, LeaderFault::Pause));
+    assert!(!causes_split_brain(
+        Strategy::Hardened,
+        LeaderFault::Isolate
+    ));
+    assert!(!causes_split_brain(Strategy::Hardened, LeaderFault::Pause));
 }

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 use leader_election::{Clock, Timing};
 use raft::Disks;
 
-use crate::cluster::{Variant, analysis, node_index};
+use crate::cluster::{Strategy, analysis, node_index};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
@@ -20,11 +20,11 @@ pub fn swarm() -> Swarm {
 
 /// Runs one generated configuration. A node that crashes loses its unsynced disk writes. The nodes' clock rates differ
 /// by up to 1%.
-pub fn run(config: &Configuration, strategy: Variant) -> Run {
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 
-fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &DiskLoss) -> Run {
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let mut rng = config.rng();
     let sync_latency = ms(rng.random_range(0..10));
     let clock_rates: Vec<f64> = (0..config.nodes)
@@ -50,7 +50,7 @@ fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &Dis
 fn random_faults_do_not_cause_split_brain() {
     // Test 10 random configurations.
     swarm().for_each(10, |config| {
-        let run = run(config, Variant::Hardened);
+        let run = run(config, Strategy::Hardened);
         run.assert_valid();
         let time_with_two_leaders = analysis(&run).split_brain();
         assert_eq!(time_with_two_leaders, ms(0));
@@ -60,7 +60,7 @@ fn random_faults_do_not_cause_split_brain() {
 #[test]
 #[ignore = "a long search"]
 fn same_seed_produces_same_messages() {
-    swarm().assert_repeatable(2, |config| run(config, Variant::Hardened));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Hardened));
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn same_seed_produces_same_messages() {
 fn random_faults_with_disk_loss_do_not_cause_split_brain() {
     swarm().nodes(3..=5).for_each(6, |config| {
         let disk_loss = DiskLoss::sample(config, 0..config.nodes);
-        let run = run_with_disk_loss(config, Variant::Hardened, &disk_loss);
+        let run = run_with_disk_loss(config, Strategy::Hardened, &disk_loss);
         run.assert_valid();
         assert_eq!(analysis(&run).split_brain(), ms(0));
         disk_loss.assert_occurred();

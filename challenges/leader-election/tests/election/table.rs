@@ -9,7 +9,7 @@ use eddy_harness::nemesis::Fault;
 use eddy_harness::simulation::{Run, secs};
 
 use cluster::{
-    LeaderFault, LeaderNemesis, Variant, analysis, cluster, load, messages_per_node_per_second,
+    LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_per_second,
 };
 
 /// The number of runs for each row of the table. Each run has its own seed.
@@ -24,11 +24,11 @@ const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("leader paused", Some(LeaderFault::Pause)),
 ];
 
-const STRATEGIES: [(&str, Variant); 4] = [
-    ("bully", Variant::Bully),
-    ("first-live", Variant::FirstLive),
-    ("majority", Variant::Majority),
-    ("hardened", Variant::Hardened),
+const STRATEGIES: [(&str, Strategy); 4] = [
+    ("bully", Strategy::Bully),
+    ("first-live", Strategy::FirstLive),
+    ("majority", Strategy::Majority),
+    ("hardened", Strategy::Hardened),
 ];
 
 /// The metrics in one row of the table. Each metric except `failovers` holds the worst value among the row's runs.

@@ -5,7 +5,7 @@
 //! requests. A change (a write or a compare-and-set) is appended to the log. A read waits until this node has applied
 //! the log up to the *read index*, which the leader supplies.
 
-pub mod registers;
+mod registers;
 
 use std::time::Duration;
 

@@ -3,10 +3,8 @@
 
 use std::time::Duration;
 
-use clap::ValueEnum;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms};
 use glomers::Context;
-use lin_kv::Strategy;
 use lin_kv::Watched;
 use serde_json::{Value, json};
 
@@ -88,11 +86,4 @@ fn backlog_is_resent_once_for_many_rejections_and_again_if_lost() {
     // The next heartbeat shows that the backlog was lost.
     leader.run_for(ms(200));
     assert_eq!(entries_sent_after_rejections(&mut leader), 20);
-}
-
-#[test]
-fn small_raft_is_an_alias_for_the_simple_strategy() {
-    let parsed = Strategy::from_str("small-raft", false);
-    assert_eq!(parsed, Ok(Strategy::Simple));
-    assert_eq!(parsed, Ok(Strategy::SmallRaft));
 }

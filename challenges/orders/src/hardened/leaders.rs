@@ -6,7 +6,7 @@ use glomers::prelude::*;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use crate::OrderStatus;
+use crate::hardened::message::OrderStatus;
 use crate::hardened::node::{ShopNode, unexpected_reply_error};
 use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};

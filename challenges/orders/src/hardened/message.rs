@@ -1,12 +1,9 @@
 //! The requests that a node receives, and its replies.
 
 use glomers::prelude::*;
-use leader_election::bully;
 
-// The released enums have variants for primary-backup replication, which the hardened solution refuses.
-pub use crate::compat::primary;
 use crate::hardened::shop::PaymentStatus;
-use crate::hardened::{batching, consensus, registration, statistics};
+use crate::hardened::{batching, consensus, primary, registration, statistics};
 
 /// A request from a client, or a message from another node.
 #[derive(Deserialize)]
@@ -44,10 +41,10 @@ pub enum Request {
     Joined(registration::JoinedMessage),
     /// A message between the Raft groups of two nodes.
     Raft(consensus::Message),
-    /// A message of primary-backup replication.
+    /// A message of primary-backup replication. Only the strategies `bully` and `ring` accept it.
     Primary(primary::Message),
-    /// A message of the Bully algorithm.
-    Bully(bully::Message),
+    /// A message of the Bully algorithm. Only the strategy `bully` uses it.
+    Bully(primary::election::Message),
 }
 
 impl Request {

@@ -10,6 +10,9 @@
 //! - Module `node` routes requests to shard leaders.
 //! - Module `orders` coordinates each order across shards, using two-phase commit.
 //! - Module `server` passes each message to the module that handles it.
+//!
+//! Three wrong strategies replace a part of this solution. Module `primary` replaces `consensus` in `bully` and `ring`,
+//! and module `parts` replaces `orders` in `parts`.
 
 pub mod archive;
 pub(crate) mod batching;
@@ -21,6 +24,7 @@ pub(crate) mod options;
 pub(crate) mod orders;
 mod parts;
 pub(crate) mod placement;
+pub(crate) mod primary;
 pub(crate) mod registration;
 pub(crate) mod replicas;
 pub(crate) mod ring;

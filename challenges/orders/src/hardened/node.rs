@@ -8,14 +8,15 @@ use std::time::Duration;
 use glomers::prelude::*;
 use tokio::time::Instant;
 
+use crate::Options;
 use crate::hardened::batching::PendingRequests;
 use crate::hardened::leaders::{ShardReply, ShardRequest};
+use crate::hardened::message::{Reply, Request};
 use crate::hardened::orders::Recovery;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::sharding::Sharding;
 use crate::hardened::shop::{Command, OrderForm, Output, Product, Shard, ShardId};
 use crate::hardened::statistics::{Sales, Statistics};
-use crate::{Options, Reply, Request};
 
 /// A node of the shop. The type `R` stores the node's shard replicas and implements the replication strategy.
 pub(crate) struct ShopNode<R>(Rc<Inner<R>>);

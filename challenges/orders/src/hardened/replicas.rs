@@ -55,7 +55,7 @@ pub(crate) trait Replicas: 'static {
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>>;
 
     /// Runs the background work of the replicas.
-    async fn run(&self, _cx: &Context) {}
+    async fn run(&self, cx: &Context);
 }
 
 /// Returns a receiver that resolves to `outcome` immediately.

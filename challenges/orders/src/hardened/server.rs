@@ -3,13 +3,14 @@
 use glomers::prelude::*;
 use raft::Disk;
 
+use crate::Options;
 use crate::hardened::archive::Files;
 use crate::hardened::consensus::Groups;
+use crate::hardened::message::{Reply, Request};
 use crate::hardened::node::ShopNode;
 use crate::hardened::placement::Placement;
 use crate::hardened::registration::Registration;
 use crate::hardened::replicas::Replicas;
-use crate::{Options, Reply, Request};
 
 /// How an order that spans shards takes effect.
 #[derive(Clone, Copy, PartialEq)]

@@ -3,7 +3,7 @@
 use eddy_harness::simulation::{ms, secs};
 use glomers::Context;
 use orders::archive::MemoryFiles;
-use orders::{Options, Orders};
+use orders::{Options, Strategy};
 use raft::{Disks, StartMode};
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
@@ -35,7 +35,8 @@ fn leader_that_learns_of_a_second_leader_stops() {
             shards: 1,
             ..Options::default()
         };
-        Orders::sharded(cx, disk, MemoryFiles::new(SYNC_TIME).of(cx.id()), &options)
+        let files = MemoryFiles::new(SYNC_TIME).of(cx.id());
+        Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
     };
     let mut n1 = ControlledNode::start("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
     let raft = |term: &Value, rpc: Value| json!({"type": "raft", "packets": [[0, {"term": term, "rpc": rpc}]]});

@@ -5,14 +5,14 @@ use std::rc::Rc;
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use orders::archive::MemoryFiles;
-use orders::{Options, Variant};
+use orders::{Options, Strategy};
 use raft::Disks;
 use raft_test_support::claims::{SYNC_TIME, open_disk};
 use serde_json::json;
 use test_support::claims::{Challenge, Limits, Step, WriteAndRead};
 
 fn challenge() -> Challenge {
-    let steps = Step::all_with(|strategy: Variant| {
+    let steps = Step::all_with(|strategy: Strategy| {
         let disks = Disks::new(SYNC_TIME);
         let files = MemoryFiles::new(SYNC_TIME);
         Rc::new(move |cx| {

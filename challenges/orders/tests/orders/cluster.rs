@@ -9,7 +9,7 @@ use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use orders::Options;
-pub use orders::Variant;
+pub use orders::Strategy;
 use orders::archive::MemoryFiles;
 use raft::Disks;
 
@@ -21,7 +21,7 @@ pub const SYNC_TIME: Duration = ms(1);
 
 /// Returns a node factory. The nodes keep their Raft logs on `disks`. They archive old orders to in-memory files.
 pub fn node_factory(
-    strategy: Variant,
+    strategy: Strategy,
     options: Options,
     disks: Disks,
 ) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
@@ -30,7 +30,7 @@ pub fn node_factory(
 
 /// Like `node_factory`, but the nodes archive old orders to `files`.
 pub fn node_factory_with_files(
-    strategy: Variant,
+    strategy: Strategy,
     options: Options,
     disks: Disks,
     files: MemoryFiles,
@@ -44,7 +44,7 @@ pub fn node_factory_with_files(
 /// Creates a cluster of five nodes, with [`LATENCY`] between them.
 pub fn cluster(
     seed: impl Into<eddy_harness::seed::Seed>,
-    strategy: Variant,
+    strategy: Strategy,
     options: Options,
 ) -> Simulation {
     cluster_with_size(5, seed, strategy, options)
@@ -54,7 +54,7 @@ pub fn cluster(
 pub fn cluster_with_size(
     count: usize,
     seed: impl Into<eddy_harness::seed::Seed>,
-    strategy: Variant,
+    strategy: Strategy,
     options: Options,
 ) -> Simulation {
     Simulation::new(seed)

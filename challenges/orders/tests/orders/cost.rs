@@ -1,4 +1,4 @@
-//! Tests the latency and the message count of `Variant::Hardened`, which divides a shop's products among shards.
+//! Tests the latency and the message count of `Strategy::Hardened`, which divides a shop's products among shards.
 
 use std::fmt;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use eddy_harness::workload;
 use orders::{Options, Ring};
 use raft::Disks;
 
-use crate::cluster::{LATENCY, SYNC_TIME, Variant, cluster, node_factory};
+use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 
 /// The extra latency that the tests allow at the request rate of `load()`. At that rate, even a request that a node
 /// serves locally takes 1 to 4 ms.
@@ -88,7 +88,11 @@ impl fmt::Display for Latencies {
 
 /// Runs `load` on five nodes, and returns the latencies of the orders. Each disk sync takes `sync_time`.
 fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
-    let nodes = node_factory(Variant::Hardened, Options::default(), Disks::new(sync_time));
+    let nodes = node_factory(
+        Strategy::Hardened,
+        Options::default(),
+        Disks::new(sync_time),
+    );
     let run = Simulation::new(seed)
         .nodes(5, nodes)
         .latency(Latency::constant(LATENCY))
@@ -137,7 +141,7 @@ fn idle_message_count(shards: u32) -> usize {
         shards,
         ..Options::default()
     };
-    let run = cluster(1, Variant::Hardened, options)
+    let run = cluster(1, Strategy::Hardened, options)
         .record_all_messages()
         .run(load().time_limit(secs(5)));
     run.assert_valid();

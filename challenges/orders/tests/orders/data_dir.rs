@@ -8,7 +8,7 @@
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
-use orders::{Options, Orders};
+use orders::{Options, Strategy};
 use raft::FileDisk;
 use serde_json::{Value, json};
 
@@ -21,12 +21,7 @@ fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
         ..Options::default()
     };
     let archive_dir = Directory::new(disk.dir());
-    Ok(AnyNode::new(Orders::sharded(
-        cx,
-        disk,
-        archive_dir,
-        &options,
-    )?))
+    Strategy::Hardened.node(cx, || Ok((disk, archive_dir)), &options)
 }
 
 fn status_and_stock_requests() -> [Value; 2] {
@@ -92,12 +87,7 @@ fn second_process_exits_if_directory_is_locked() {
 
 fn eight_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let archive_dir = Directory::new(disk.dir());
-    Ok(AnyNode::new(Orders::sharded(
-        cx,
-        disk,
-        archive_dir,
-        &Options::default(),
-    )?))
+    Strategy::Hardened.node(cx, || Ok((disk, archive_dir)), &Options::default())
 }
 
 fn restock(id: &str, quantity: u64) -> Value {

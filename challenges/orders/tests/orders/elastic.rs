@@ -10,7 +10,7 @@ use eddy_harness::net::EventKind;
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
-use crate::cluster::{Variant, cluster, cluster_with_size, load};
+use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
 /// The cluster size in `run_with_kills`. Five nodes hold the shards initially, and two spares join later.
 const NODES: usize = 7;
@@ -35,7 +35,7 @@ fn run_with_kills(seed: eddy_harness::seed::Seed, replace_after: Option<Duration
         log_bytes_min: 20_000,
         ..Options::default()
     };
-    let mut simulation = cluster_with_size(NODES, seed, Variant::Hardened, options);
+    let mut simulation = cluster_with_size(NODES, seed, Strategy::Hardened, options);
     for (node, kill_time) in KILLS {
         let kill = Kill::of(Target::Node(node)).between(kill_time, LOAD_END);
         simulation = simulation.nemesis(kill);
@@ -120,7 +120,7 @@ fn replaced_node_replies_correctly_after_reconnecting() {
             replace_after: Some(secs(1)),
             ..Options::default()
         };
-        let run = cluster(seed, Variant::Hardened, options)
+        let run = cluster(seed, Strategy::Hardened, options)
             .nemesis(Partition::one().every(secs(6)))
             .run(load().time_limit(secs(24)));
         run.assert_valid();
@@ -137,7 +137,7 @@ fn former_replica_keeps_recent_statistics() {
             replace_after: Some(secs(1)),
             ..Options::default()
         };
-        let run = cluster(seed, Variant::Hardened, options)
+        let run = cluster(seed, Strategy::Hardened, options)
             .nemesis(Pause::of(Target::Node(4)).between(secs(3), secs(12)))
             .run(
                 load()
@@ -192,7 +192,7 @@ fn shards_move_to_new_nodes_without_failed_operations() {
             log_bytes_min: 20_000,
             ..Options::default()
         };
-        let run = cluster_with_size(8, seed, Variant::Hardened, options)
+        let run = cluster_with_size(8, seed, Strategy::Hardened, options)
             .record_all_messages()
             .run(load().time_limit(secs(18)));
         run.assert_valid();
@@ -216,7 +216,7 @@ fn nodes_join_while_others_are_killed() {
             join_interval: secs(1),
             ..Options::default()
         };
-        let run = cluster_with_size(8, seed, Variant::Hardened, options)
+        let run = cluster_with_size(8, seed, Strategy::Hardened, options)
             .record_all_messages()
             .nemesis(Kill::one().every(secs(2)))
             .run(load().time_limit(secs(20)).fault_free_tail(secs(5)));

@@ -6,7 +6,7 @@ use eddy_harness::workload;
 use orders::Options;
 use raft::Disks;
 
-use crate::cluster::{Variant, node_factory};
+use crate::cluster::{Strategy, node_factory};
 
 /// How long a two-node cluster takes to elect a leader for each shard.
 const ELECTION_TIME: std::time::Duration = ms(1500);
@@ -22,7 +22,7 @@ fn run(schedule: &Schedule, shard_count: u32, load: Load) {
         shards: shard_count,
         ..Options::default()
     };
-    let nodes = node_factory(Variant::Hardened, options, Disks::default());
+    let nodes = node_factory(Strategy::Hardened, options, Disks::default());
     schedule
         .simulation()
         .nodes(2, nodes)

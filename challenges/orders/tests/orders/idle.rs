@@ -8,7 +8,7 @@ use orders::Options;
 use orders::archive::MemoryFiles;
 use raft::Disks;
 
-use crate::cluster::{LATENCY, SYNC_TIME, Variant, load, node_factory_with_files};
+use crate::cluster::{LATENCY, SYNC_TIME, Strategy, load, node_factory_with_files};
 use crate::on_disk::{ShardSummary, read_log};
 
 /// The simulated storage of a test cluster: `disks` holds the Raft logs and snapshots, and `files` holds the archives.
@@ -35,7 +35,7 @@ impl Storage {
         };
         let disks = self.disks.clone();
         let files = self.files.clone();
-        let make_node = node_factory_with_files(Variant::Hardened, options, disks, files);
+        let make_node = node_factory_with_files(Strategy::Hardened, options, disks, files);
         let simulation = Simulation::new(seed).nodes(nodes, make_node);
         simulation.latency(Latency::constant(LATENCY))
     }

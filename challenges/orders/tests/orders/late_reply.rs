@@ -3,10 +3,12 @@
 
 use eddy_harness::simulation::ms;
 use orders::shop::Shard;
-use orders::{Options, Orders};
+use orders::{Options, Strategy};
+use raft::Disks;
 use serde_json::{Value, json};
-
 use test_support::controlled_node::ControlledNode;
+
+use crate::cluster::node_factory;
 
 /// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
 fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -> bool) -> Value {
@@ -25,7 +27,7 @@ fn reply_to(request: &Value, answer: Value) -> Value {
 /// commands. This test has no partition, so every acknowledged command must survive.
 #[test]
 fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
-    let make_node = |cx: &_| Orders::bully(cx, &Options::default());
+    let make_node = node_factory(Strategy::Bully, Options::default(), Disks::default());
     let mut n1 = ControlledNode::start("n1", &["n0", "n1"], make_node).expect("the node starts");
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});

@@ -4,7 +4,6 @@ mod adversary;
 mod broken_invariant;
 mod claims;
 mod cluster;
-mod compat;
 mod cost;
 mod data_dir;
 mod elastic;

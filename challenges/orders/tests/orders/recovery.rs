@@ -6,7 +6,7 @@ use eddy_harness::simulation::{Load, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use orders::archive::MemoryFiles;
-use orders::{Options, Orders, Variant};
+use orders::{Options, Strategy};
 use raft::{Disks, MemoryDisk};
 use tokio::time::sleep;
 
@@ -21,7 +21,7 @@ fn node(cx: &Context, disk: MemoryDisk) -> Result<AnyNode> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
     // old orders, so start with an empty set of archive files.
     let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
-    Variant::Hardened.node(cx, storage, &Options::default())
+    Strategy::Hardened.node(cx, storage, &Options::default())
 }
 
 fn load() -> Load {
@@ -31,7 +31,7 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let cluster = |seed, &node_count: &usize| {
-        cluster_with_size(node_count, seed, Variant::Hardened, Options::default())
+        cluster_with_size(node_count, seed, Strategy::Hardened, Options::default())
     };
     assert_recovers(&Bounds::WITH_LEADER, &[3], cluster, |_| load());
 }
@@ -63,7 +63,8 @@ fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
                 spares: 2,
                 ..Options::default()
             };
-            Orders::sharded(cx, disk, MemoryFiles::default().of(cx.id()), &options)
+            let files = MemoryFiles::default().of(cx.id());
+            Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
         };
         let run = Simulation::new(seed)
             .nodes(3, make_node)
@@ -90,7 +91,8 @@ fn spare_that_the_quorum_needs_recovers_from_disk_loss() {
                 spares: 1,
                 ..Options::default()
             };
-            Orders::sharded(cx, disk, MemoryFiles::default().of(cx.id()), &options)
+            let files = MemoryFiles::default().of(cx.id());
+            Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
         };
         let run = Simulation::new(seed)
             .nodes(2, make_node)

@@ -4,7 +4,7 @@ use eddy_harness::simulation::Simulation;
 use orders::Options;
 use raft::Disks;
 
-use crate::cluster::{SYNC_TIME, Variant, load, node_factory};
+use crate::cluster::{SYNC_TIME, Strategy, load, node_factory};
 use crate::on_disk::{ShardSummary, read_log};
 
 /// A node's log file begins with a snapshot of each shard (a group of products). The file omits the entries that those
@@ -18,7 +18,7 @@ fn restart_replays_only_post_snapshot_entries() {
         ..Options::default()
     };
     let run = Simulation::new(1)
-        .nodes(3, node_factory(Variant::Hardened, options, disks.clone()))
+        .nodes(3, node_factory(Strategy::Hardened, options, disks.clone()))
         .run(load());
     run.assert_valid();
     for node in ["n0", "n1", "n2"] {

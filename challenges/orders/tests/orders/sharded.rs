@@ -9,10 +9,10 @@ use eddy_harness::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Ta
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
-use crate::cluster::{Variant, cluster, cluster_with_size, load};
+use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
 fn run_with_faults(seed: eddy_harness::seed::Seed, faults: impl Fault + 'static) -> Run {
-    let run = cluster(seed, Variant::Hardened, Options::default())
+    let run = cluster(seed, Strategy::Hardened, Options::default())
         .nemesis(faults.every(secs(2)))
         .run(load());
     run.assert_valid();
@@ -22,7 +22,7 @@ fn run_with_faults(seed: eddy_harness::seed::Seed, faults: impl Fault + 'static)
 #[test]
 fn fault_free_cluster_serves_nearly_all_requests() {
     for_seeds(2, |seed| {
-        let run = cluster(seed, Variant::Hardened, Options::default()).run(load());
+        let run = cluster(seed, Strategy::Hardened, Options::default()).run(load());
         run.assert_valid();
         assert!(run.ok_fraction() > 0.995, "{}", run.ok_fraction());
     });
@@ -55,7 +55,7 @@ fn stock_and_orders_survive_pauses() {
 #[test]
 fn stock_and_orders_survive_lost_and_duplicated_messages() {
     for_seeds(2, |seed| {
-        let run = cluster(seed, Variant::Hardened, Options::default())
+        let run = cluster(seed, Strategy::Hardened, Options::default())
             .nemesis(Loss::of(0.2).every(secs(2)))
             .nemesis(Duplication::of(0.5).every(secs(2)))
             .run(load());
@@ -73,7 +73,7 @@ fn sleeping_shards_survive_kills() {
             shards: 32,
             ..Options::default()
         };
-        let run = cluster(seed, Variant::Hardened, options)
+        let run = cluster(seed, Strategy::Hardened, options)
             .nemesis(Kill::one().every(secs(3)))
             .run(load().rate(5.0).time_limit(secs(30)));
         run.assert_valid();
@@ -90,7 +90,7 @@ fn sleeping_shards_fail_over_together() {
             shards: 32,
             ..Options::default()
         };
-        let run = cluster_with_size(3, seed, Variant::Hardened, options)
+        let run = cluster_with_size(3, seed, Strategy::Hardened, options)
             .nemesis(Kill::of(Target::Node(2)).between(secs(5), secs(26)))
             .run(load().rate(3.0).time_limit(secs(30)));
         run.assert_valid();
@@ -113,7 +113,7 @@ fn sleeping_shards_fail_over_together() {
 fn single_node_failure_delays_orders_by_under_three_seconds() {
     for_seeds(2, |seed| {
         let killed_node = seed.0 as usize % 5;
-        let run = cluster(seed, Variant::Hardened, Options::default())
+        let run = cluster(seed, Strategy::Hardened, Options::default())
             .nemesis(Kill::of(Target::Node(killed_node)).between(secs(3), ms(8900)))
             .run(load());
         run.assert_valid();

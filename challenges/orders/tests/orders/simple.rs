@@ -6,7 +6,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, secs};
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
-use orders::{Options, Variant};
+use orders::{Options, Strategy};
 use raft::MemoryDisk;
 use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
@@ -16,7 +16,7 @@ use crate::cluster::{LATENCY, load};
 fn node(cx: &Context) -> Result<AnyNode> {
     let no_storage =
         || -> Result<(MemoryDisk, Directory)> { panic!("the one-file solution needs no disk") };
-    Variant::Simple.node(cx, no_storage, &Options::default())
+    Strategy::Simple.node(cx, no_storage, &Options::default())
 }
 
 fn cluster() -> Simulation {

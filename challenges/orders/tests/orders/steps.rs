@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves, and how it fails. Each step is one `Variant`. The two complete
+//! Tests what each step of the lesson achieves, and how it fails. Each step is one `Strategy`. The two complete
 //! solutions have further tests in other modules.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use eddy_harness::steering;
 use eddy_harness::workload::OrdersAnalysis;
 use orders::Options;
 
-use crate::cluster::{Variant, cluster, load};
+use crate::cluster::{Strategy, cluster, load};
 
 /// Returns the kinds of anomalies found in a run.
 fn anomalies(run: &Run) -> BTreeSet<String> {
@@ -26,7 +26,7 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
 
 /// Runs `strategy` under `fault` three times, with different seeds, and returns the kinds of anomalies found. Also
 /// prints the checker's explanations.
-fn anomalies_with_fault(strategy: Variant, fault: fn() -> Schedule) -> BTreeSet<String> {
+fn anomalies_with_fault(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
     let mut all_anomalies = BTreeSet::new();
     for seed in 0..3 {
         let run = cluster(seed, strategy, Options::default())
@@ -48,12 +48,12 @@ fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
 #[test]
 fn every_step_but_parts_is_valid_without_faults() {
     for strategy in [
-        Variant::OneNode,
-        Variant::Primary,
-        Variant::SharedLog,
-        Variant::Bully,
-        Variant::Ring,
-        Variant::OneLog,
+        Strategy::OneNode,
+        Strategy::Primary,
+        Strategy::SharedLog,
+        Strategy::Bully,
+        Strategy::Ring,
+        Strategy::OneLog,
     ] {
         cluster(1, strategy, Options::default())
             .run(load())
@@ -63,7 +63,7 @@ fn every_step_but_parts_is_valid_without_faults() {
 
 #[test]
 fn crash_makes_one_node_strategy_unavailable_and_loses_orders() {
-    let run = cluster(1, Variant::OneNode, Options::default())
+    let run = cluster(1, Strategy::OneNode, Options::default())
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load());
     let orders = run.history().pairs().filter(|(op, _)| op.f == "order");
@@ -79,7 +79,7 @@ fn crash_makes_one_node_strategy_unavailable_and_loses_orders() {
 
 #[test]
 fn primary_strategy_survives_the_crash_of_its_primary() {
-    cluster(1, Variant::Primary, Options::default())
+    cluster(1, Strategy::Primary, Options::default())
         .nemesis(Kill::of(Target::Node(0)).between(secs(3), secs(7)))
         .run(load())
         .assert_valid();
@@ -88,13 +88,13 @@ fn primary_strategy_survives_the_crash_of_its_primary() {
 #[test]
 fn primary_strategy_oversells_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
-    let anomalies = anomalies_with_fault(Variant::Primary, partition);
+    let anomalies = anomalies_with_fault(Strategy::Primary, partition);
     assert_contains(&anomalies, &["oversold"]);
 }
 
 #[test]
 fn shared_log_strategy_is_not_affected_by_partitions() {
-    let run = cluster(1, Variant::SharedLog, Options::default())
+    let run = cluster(1, Strategy::SharedLog, Options::default())
         .nemesis(Partition::halves().every(secs(3)))
         .run(load());
     run.assert_valid();
@@ -116,14 +116,14 @@ fn hole_blocks_the_shared_log_unless_readers_fill_it() {
             .commands(schedule)
             .run(load().rate(5.0).time_limit(secs(5)))
     };
-    assert_contains(&anomalies(&run(Variant::SharedLog)), &["no-final-answer"]);
-    run(Variant::Simple).assert_valid();
+    assert_contains(&anomalies(&run(Strategy::SharedLog)), &["no-final-answer"]);
+    run(Strategy::Simple).assert_valid();
 }
 
 #[test]
 fn bully_strategy_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
-    let anomalies = anomalies_with_fault(Variant::Bully, partition);
+    let anomalies = anomalies_with_fault(Strategy::Bully, partition);
     assert_contains(
         &anomalies,
         &["oversold", "decision-changed", "lost-payment"],
@@ -133,20 +133,20 @@ fn bully_strategy_oversells_and_loses_payments_in_partitions() {
 #[test]
 fn ring_strategy_oversells_and_loses_payments_in_partitions() {
     let partition = || Partition::halves().every(secs(3));
-    let anomalies = anomalies_with_fault(Variant::Ring, partition);
+    let anomalies = anomalies_with_fault(Strategy::Ring, partition);
     assert_contains(&anomalies, &["oversold", "lost-payment"]);
 }
 
 #[test]
 fn ring_strategy_loses_orders_when_replicas_restart() {
-    let anomalies = anomalies_with_fault(Variant::Ring, || Kill::one().every(secs(2)));
+    let anomalies = anomalies_with_fault(Strategy::Ring, || Kill::one().every(secs(2)));
     assert_contains(&anomalies, &["lost-order"]);
 }
 
 #[test]
 fn one_log_strategy_preserves_stock_and_orders() {
     for fault in [Partition::any().every(secs(2)), Kill::one().every(secs(2))] {
-        let run = cluster(1, Variant::OneLog, Options::default())
+        let run = cluster(1, Strategy::OneLog, Options::default())
             .nemesis(fault)
             .run(load());
         run.assert_valid();
@@ -154,7 +154,7 @@ fn one_log_strategy_preserves_stock_and_orders() {
 }
 
 /// Returns the fraction of all inter-node messages that are sent or received by the busiest node.
-fn busiest_node_share(strategy: Variant) -> f64 {
+fn busiest_node_share(strategy: Strategy) -> f64 {
     let run = cluster(1, strategy, Options::default())
         .record_all_messages()
         .run(load().time_limit(secs(5)));
@@ -178,17 +178,17 @@ fn busiest_node_share(strategy: Variant) -> f64 {
 
 #[test]
 fn one_log_strategy_sends_nearly_all_messages_through_one_node() {
-    let shares = [Variant::OneLog, Variant::Hardened].map(busiest_node_share);
+    let shares = [Strategy::OneLog, Strategy::Hardened].map(busiest_node_share);
     eprintln!("{shares:?}");
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// The `leak` anomaly means that stock disappeared without an accepted order. With `Variant::Parts`, it occurs even
+/// The `leak` anomaly means that stock disappeared without an accepted order. With `Strategy::Parts`, it occurs even
 /// without faults. If one shard is out of stock, the order is rejected, but the other shards still sell their parts of
 /// that order.
 #[test]
 fn parts_strategy_sells_items_of_rejected_orders() {
-    let run = cluster(1, Variant::Parts, Options::default()).run(load());
+    let run = cluster(1, Strategy::Parts, Options::default()).run(load());
     assert_contains(&anomalies(&run), &["leak"]);
     eprintln!("{}", run.results().explanation().unwrap_or_default());
 }
@@ -209,7 +209,7 @@ fn competing_orders_can_both_be_rejected() {
     let names: Vec<String> = (0..5).map(|node| format!("n{node}")).collect();
     let count_rejections = |seed: u64| {
         let schedule = steering::Schedule::parse(&commands, &names).expect("the schedule is valid");
-        let run = cluster(seed, Variant::Hardened, Options::default())
+        let run = cluster(seed, Strategy::Hardened, Options::default())
             .commands(schedule)
             .record_all_messages()
             .run(load().rate(0.01).time_limit(secs(4)));

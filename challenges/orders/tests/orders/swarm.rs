@@ -10,7 +10,7 @@ use orders::archive::MemoryFiles;
 use raft::Disks;
 use rand::RngExt;
 
-use crate::cluster::{SYNC_TIME, Variant};
+use crate::cluster::{SYNC_TIME, Strategy};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
@@ -29,11 +29,11 @@ pub fn swarm() -> Swarm {
 /// - In half of the runs, the cluster replaces unresponsive nodes, even if they are merely slow.
 ///
 /// A crash discards any writes that were not synced to disk.
-pub fn run(config: &Configuration, strategy: Variant) -> Run {
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 
-fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &DiskLoss) -> Run {
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let mut rng = config.rng();
     let sync_time = ms(rng.random_range(0..10));
     let options = Options {
@@ -83,7 +83,7 @@ fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &Dis
 #[ignore = "a long search"]
 fn stock_and_orders_stay_consistent_under_random_faults() {
     swarm().for_each(10, |config| {
-        let run = run(config, Variant::Hardened);
+        let run = run(config, Strategy::Hardened);
         // Frequent kills (two per second) can keep a two-node cluster from completing any sale. Such a run has nothing
         // to check, so skip it. An aborted run is never skipped.
         let is_checkable = config.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
@@ -102,7 +102,7 @@ pub fn has_sold_nothing(run: &Run) -> bool {
 #[test]
 #[ignore = "a long search"]
 fn same_seed_produces_identical_messages() {
-    swarm().assert_repeatable(1, |config| run(config, Variant::Hardened));
+    swarm().assert_repeatable(1, |config| run(config, Strategy::Hardened));
 }
 
 /// Node n0 keeps its disk, because with two spares among three nodes it begins as the only replica.
@@ -111,7 +111,7 @@ fn same_seed_produces_identical_messages() {
 fn stock_and_orders_stay_consistent_under_random_faults_with_disk_loss() {
     swarm().nodes(3..=5).for_each(6, |config| {
         let disk_loss = DiskLoss::sample(config, 1..config.nodes);
-        run_with_disk_loss(config, Variant::Hardened, &disk_loss).assert_safe();
+        run_with_disk_loss(config, Strategy::Hardened, &disk_loss).assert_safe();
         disk_loss.assert_occurred();
     });
 }

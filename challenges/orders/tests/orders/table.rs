@@ -13,19 +13,19 @@ use eddy_harness::simulation::{Run, ms, secs};
 use eddy_harness::workload::OrdersAnalysis;
 use orders::Options;
 
-use cluster::{Variant, cluster_with_size, load};
+use cluster::{Strategy, cluster_with_size, load};
 
 /// Number of runs for each combination of scenario and strategy.
 const RUN_COUNT: u64 = 20;
 
-const STRATEGIES: [(&str, Variant); 7] = [
-    ("one-node", Variant::OneNode),
-    ("primary", Variant::Primary),
-    ("bully", Variant::Bully),
-    ("ring", Variant::Ring),
-    ("one-log", Variant::OneLog),
-    ("parts", Variant::Parts),
-    ("hardened", Variant::Hardened),
+const STRATEGIES: [(&str, Strategy); 7] = [
+    ("one-node", Strategy::OneNode),
+    ("primary", Strategy::Primary),
+    ("bully", Strategy::Bully),
+    ("ring", Strategy::Ring),
+    ("one-log", Strategy::OneLog),
+    ("parts", Strategy::Parts),
+    ("hardened", Strategy::Hardened),
 ];
 
 /// How long clients generate load in each run.
@@ -72,7 +72,7 @@ impl Scenario {
         }
     }
 
-    fn run(&self, seed: u64, strategy: Variant) -> Run {
+    fn run(&self, seed: u64, strategy: Strategy) -> Run {
         let options = Options {
             spares: self.spares,
             replace_after: (self.spares > 0).then_some(secs(2)),

@@ -4,7 +4,7 @@
 
 use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
-use pn_counter::Strategy;
+use pn_counter::{ROUND, Strategy};
 
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
@@ -18,7 +18,7 @@ fn swarm() -> Swarm {
 fn run_step(config: &Configuration, step: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx))
+        .nodes(config.nodes, move |cx: &Context| step.node(cx, ROUND))
         .run(config.load())
 }
 

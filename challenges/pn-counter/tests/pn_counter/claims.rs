@@ -1,13 +1,13 @@
 //! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
 
 use eddy_harness::workload;
-use pn_counter::Strategy;
+use pn_counter::{ROUND, Strategy};
 use serde_json::json;
 use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Strategy::node);
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "add", "delta": number}),

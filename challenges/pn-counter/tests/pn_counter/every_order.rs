@@ -1,6 +1,5 @@
 //! Searches exhaustively through the *schedules* of a small cluster. A schedule is one possible order of the events.
 
-use dissemination::Windows;
 use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
@@ -28,7 +27,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
         // The nodes gossip at the fixed interval `ROUND`.
-        let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));
+        let make_node = |cx: &Context| PnCounter::new(cx, ROUND);
         let load = Load::of(workload::PnCounter)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -12,7 +12,6 @@ mod swarm;
 
 use std::time::Duration;
 
-use dissemination::Windows;
 use eddy_harness::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
@@ -25,9 +24,7 @@ use sums::{NODES, assert_kill_loses_only_recent_adds, assert_reads_are_recent};
 /// Creates a five-node cluster with a network latency of 100 ms.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
-        .nodes(NODES, |cx: &Context| {
-            PnCounter::new(cx, Windows::every(ROUND))
-        })
+        .nodes(NODES, |cx: &Context| PnCounter::new(cx, ROUND))
         .latency(Latency::constant(ms(100)))
 }
 

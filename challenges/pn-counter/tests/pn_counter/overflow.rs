@@ -1,9 +1,8 @@
 //! Tests how the counter handles sums that do not fit in 64 bits.
 
 use clap::ValueEnum;
-use dissemination::Windows;
 use eddy_harness::simulation::ms;
-use pn_counter::{PnCounter, ROUND, Strategy};
+use pn_counter::{ROUND, Strategy};
 use serde_json::{Value, json};
 
 use test_support::controlled_node::ControlledNode;
@@ -41,36 +40,9 @@ fn exchange_messages(a: &mut ControlledNode, b: &mut ControlledNode) {
 }
 
 #[test]
-fn read_fails_while_the_sum_overflows_but_no_add_is_lost() {
-    let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
-        let make_node = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
-        ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
-    });
-    for _ in 0..3 {
-        assert_eq!(add(&mut n0, i64::MAX)["type"], "add_ok");
-    }
-    exchange_messages(&mut n0, &mut n1);
-    let error_reply = read(&mut n1);
-    // Code 14 is Maelstrom's `abort` error.
-    assert_eq!(error_reply["code"], 14);
-    assert_eq!(
-        error_reply["text"],
-        "the sum 27670116110564327421 does not fit in 64 bits"
-    );
-
-    // `i64::MAX + i64::MIN` is -1, so these three adds bring the sum to -3.
-    for _ in 0..3 {
-        add(&mut n1, i64::MIN);
-    }
-    exchange_messages(&mut n0, &mut n1);
-    assert_eq!(read(&mut n0)["value"], -3);
-    assert_eq!(read(&mut n1)["value"], -3);
-}
-
-#[test]
 fn sum_beyond_64_bits_is_exact_in_every_strategy() {
     for &strategy in Strategy::value_variants() {
-        let make_node = move |cx: &_| strategy.node(cx);
+        let make_node = move |cx: &_| strategy.node(cx, ROUND);
         let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
         add(&mut node, i64::MAX);
         add(&mut node, 1);
@@ -82,7 +54,7 @@ fn sum_beyond_64_bits_is_exact_in_every_strategy() {
 fn total_beyond_64_bits_reaches_a_peer_exactly_in_every_strategy() {
     for &strategy in Strategy::value_variants() {
         let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
-            let make_node = move |cx: &_| strategy.node(cx);
+            let make_node = move |cx: &_| strategy.node(cx, ROUND);
             ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
         });
         for _ in 0..3 {

@@ -1,6 +1,5 @@
 //! Tests that the cluster recovers from outages within the time bounds that `docs/recovery.md` documents.
 
-use dissemination::Windows;
 use eddy_harness::simulation::{Load, Outage, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
@@ -11,9 +10,7 @@ use test_support::recovery::{Bounds, assert_recovers};
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| {
-        Simulation::new(seed).nodes(node_count, |cx: &Context| {
-            PnCounter::new(cx, Windows::every(ROUND))
-        })
+        Simulation::new(seed).nodes(node_count, |cx: &Context| PnCounter::new(cx, ROUND))
     };
     let load = |_: &_| Load::of(workload::PnCounter);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[5], cluster, load);
@@ -25,7 +22,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
 fn restart_after_indefinite_additions_is_not_a_false_alarm() {
     for_seeds(18, |seed| {
         let run = Simulation::new(seed)
-            .nodes(5, |cx: &Context| PnCounter::new(cx, Windows::every(ROUND)))
+            .nodes(5, |cx: &Context| PnCounter::new(cx, ROUND))
             .latency(ms(10).into())
             .outages([Outage::Lag, Outage::Restart])
             .run(Load::of(workload::PnCounter).rate(20.0).time_limit(secs(1)));

@@ -14,13 +14,13 @@ use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
 use glomers::Context;
-use pn_counter::Strategy;
+use pn_counter::{ROUND, Strategy};
 
 use crate::load;
 
 fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(node_count, move |cx: &Context| strategy.node(cx))
+        .nodes(node_count, move |cx: &Context| strategy.node(cx, ROUND))
         .latency(Latency::constant(ms(100)))
 }
 

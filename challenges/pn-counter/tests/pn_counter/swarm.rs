@@ -1,6 +1,5 @@
 //! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
 
-use dissemination::Windows;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
@@ -19,13 +18,11 @@ pub fn swarm() -> Swarm {
 
 /// Runs `PnCounter` nodes in the given configuration, with a random interval between gossip rounds.
 pub fn run(config: &Configuration) -> Run {
-    let windows = Windows::every(ms(config.rng().random_range(1..1000)));
+    let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| {
-            PnCounter::new(cx, windows)
-        })
-        .note(format_args!("{windows:?}"))
+        .nodes(config.nodes, move |cx: &Context| PnCounter::new(cx, round))
+        .note(format_args!("{round:?}"))
         .run(config.load())
 }
 

@@ -13,7 +13,8 @@ use crate::message::{Term, Voters};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender's disk is empty. Only release 0.2.0 sends this note, and later releases ignore it.
+    /// The sender's disk is empty. Only release 0.2.0 sends this note, and later releases ignore it. They must
+    /// still parse it, or they would drop the Raft message that carries it during an upgrade.
     New {
         /// The sender's disk ID.
         disk: DiskId,

@@ -5,7 +5,6 @@ use clap::ValueEnum;
 /// What a node does if its disk is empty. An empty disk alone does not tell a first start from a lost disk, but the
 /// operator knows the difference. The mode has no effect on a node that is already a member of a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-#[non_exhaustive]
 pub enum StartMode {
     /// Found a cluster if all other nodes report that they have no data, and otherwise rejoin theirs.
     #[default]

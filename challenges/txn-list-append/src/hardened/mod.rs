@@ -3,14 +3,12 @@
 //! The [`raft`] crate replicates the log, as in the lin-kv lesson. A whole transaction goes into one log entry, which
 //! makes the transaction atomic. This module only has to decide which transactions need a log entry.
 
-pub mod lists;
+mod lists;
 
 use glomers::prelude::*;
 use raft::{Disk, Message, Options, Replica};
 
 use crate::hardened::lists::{Lists, Transaction};
-
-pub use crate::compat::hardened::*;
 
 /// The default timeout of a transaction. It is a little shorter than the five seconds that Maelstrom's clients wait.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);

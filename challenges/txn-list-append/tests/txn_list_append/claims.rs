@@ -7,10 +7,10 @@ use serde_json::json;
 use test_support::claims::odd_requests::failure_after;
 use test_support::claims::{Challenge, Limits, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
-use txn_list_append::{REQUEST_TIMEOUT, Variant};
+use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 fn challenge() -> Challenge {
-    let steps = steps_with_disks(|strategy: Variant, cx, disk| {
+    let steps = steps_with_disks(|strategy: Strategy, cx, disk| {
         let options = raft::Options::with_request_timeout(REQUEST_TIMEOUT);
         strategy.node(cx, || Ok(disk), options)
     });

@@ -23,9 +23,9 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
-use glomers::Context;
-use raft::{Disks, Options};
-use txn_list_append::{Database, REQUEST_TIMEOUT, RaftNode};
+use glomers::{AnyNode, Context};
+use raft::{Disks, MemoryDisk, Options};
+use txn_list_append::{REQUEST_TIMEOUT, RaftNode, Strategy};
 
 /// The length of the fault-free period at the end of a run.
 const FAULT_FREE_TAIL: Duration = secs(6);
@@ -47,8 +47,9 @@ fn raft_node_factory(
 }
 
 /// Creates a node of the root-pointer solution.
-fn root_pointer_node(_: &Context) -> Database {
-    Database::default()
+fn root_pointer_node(cx: &Context) -> glomers::Result<AnyNode> {
+    let no_disk = || -> glomers::Result<MemoryDisk> { unreachable!("this solution has no disk") };
+    Strategy::Simple.node(cx, no_disk, Options::with_request_timeout(REQUEST_TIMEOUT))
 }
 
 /// Returns a load of 100 transactions per second. The history is checked for strict serializability, which is the

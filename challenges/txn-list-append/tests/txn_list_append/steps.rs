@@ -6,12 +6,12 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use raft::{Disks, Options};
-use txn_list_append::{REQUEST_TIMEOUT, Variant};
+use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use crate::load;
 
 /// Runs a strategy on three nodes with ten clients.
-fn run(strategy: Variant, seed: Seed) -> Run {
+fn run(strategy: Strategy, seed: Seed) -> Run {
     let disks = Disks::new(ms(1));
     Simulation::new(seed)
         .latency(Latency::constant(ms(10)))
@@ -25,7 +25,7 @@ fn run(strategy: Variant, seed: Seed) -> Run {
 #[test]
 fn key_per_list_strategy_exposes_partial_transactions() {
     for_seeds(1, |seed| {
-        let run = run(Variant::Keys, seed);
+        let run = run(Strategy::Keys, seed);
         assert_eq!(run.verdict(), Verdict::Invalid);
         let anomalies = run.results().workload_failures();
         assert!(anomalies.contains("G1b"), "{anomalies:?}");
@@ -36,7 +36,7 @@ fn key_per_list_strategy_exposes_partial_transactions() {
 fn group_commit_sends_fewer_messages_than_committing_each_transaction() {
     for_seeds(1, |seed| {
         let [whole, tree, simple] =
-            [Variant::Whole, Variant::Tree, Variant::Simple].map(|strategy| {
+            [Strategy::Whole, Strategy::Tree, Strategy::Simple].map(|strategy| {
                 let run = run(strategy, seed);
                 run.assert_valid();
                 run.messages_per_op()
@@ -53,7 +53,7 @@ fn group_commit_sends_fewer_messages_than_committing_each_transaction() {
 fn raft_has_lower_latency_than_cas_on_a_root_pointer() {
     for_seeds(1, |seed| {
         let [root_pointer_latency, raft_latency] =
-            [Variant::Simple, Variant::Hardened].map(|strategy| {
+            [Strategy::Simple, Strategy::Hardened].map(|strategy| {
                 let run = run(strategy, seed);
                 run.assert_valid();
                 // The 0.5 quantile is the median.

@@ -5,7 +5,7 @@ use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use raft::{Disks, Options};
-use txn_list_append::{REQUEST_TIMEOUT, Variant};
+use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use raft_test_support::disk_loss::DiskLoss;
 
@@ -17,11 +17,11 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-pub fn run(config: &Configuration, strategy: Variant) -> Run {
+pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 
-fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &DiskLoss) -> Run {
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
     let node_disk_loss = disk_loss.clone();
@@ -45,13 +45,13 @@ fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &Dis
 #[test]
 #[ignore = "a long search"]
 fn random_faults_preserve_strict_serializability() {
-    swarm().for_each(10, |config| run(config, Variant::Hardened).assert_safe());
+    swarm().for_each(10, |config| run(config, Strategy::Hardened).assert_safe());
 }
 
 #[test]
 #[ignore = "a long search"]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, |config| run(config, Variant::Hardened));
+    swarm().assert_repeatable(2, |config| run(config, Strategy::Hardened));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn same_seed_gives_same_messages() {
 fn random_faults_with_disk_loss_preserve_strict_serializability() {
     swarm().nodes(3..=5).for_each(6, |config| {
         let disk_loss = DiskLoss::sample(config, 0..config.nodes);
-        run_with_disk_loss(config, Variant::Hardened, &disk_loss).assert_safe();
+        run_with_disk_loss(config, Strategy::Hardened, &disk_loss).assert_safe();
         disk_loss.assert_occurred();
     });
 }

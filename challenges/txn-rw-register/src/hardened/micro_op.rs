@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::hardened::store::Store;
-use crate::{Integer, Key, Write};
+use crate::hardened::integer::Integer;
+use crate::hardened::store::{Key, Store, Write};
 
 /// One operation of a transaction. In JSON it is `["r", key, value]` or `["w", key, value]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

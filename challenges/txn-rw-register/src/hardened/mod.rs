@@ -15,24 +15,23 @@
 //! This is *read atomic* isolation, which is slightly stronger than monotonic atomic view. `DESIGN.md` explains which
 //! anomalies this level permits, and why a system that stays available under a partition cannot do much better.
 
-pub(crate) mod integer;
-pub mod micro_op;
-pub mod store;
-pub(crate) mod timestamp;
+mod integer;
+mod micro_op;
+pub(crate) mod store;
+mod timestamp;
 
 use std::cell::RefCell;
 
 use dissemination::{Dissemination, Gossip, Item, Windows};
 use glomers::prelude::*;
 
-use crate::hardened::micro_op::{execute, write_set};
-use crate::hardened::store::Store;
+use crate::hardened::micro_op::{MicroOp, execute, write_set};
+use crate::hardened::store::{Key, Store, Write};
 use crate::hardened::timestamp::{Clock, Timestamp};
-use crate::{Key, MicroOp, Write};
 
 /// The default time between two replication rounds. At this interval, a cluster of two nodes sends about 40 messages
 /// per second, regardless of the number of transactions.
-pub const ROUND_INTERVAL: Duration = Duration::from_millis(50);
+pub const ROUND: Duration = Duration::from_millis(50);
 
 /// A request from a client or another node.
 #[derive(Deserialize)]
@@ -87,12 +86,12 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Creates an empty node that replicates write sets once per `round_interval`.
-    pub fn new(cx: &Context, round_interval: Duration) -> Self {
+    /// Creates an empty node that replicates write sets once per `round`.
+    pub fn new(cx: &Context, round: Duration) -> Self {
         Self {
             store: RefCell::default(),
             clock: Clock::default(),
-            dissemination: Dissemination::new(cx, Windows::every(round_interval)),
+            dissemination: Dissemination::new(cx, Windows::every(round)),
         }
     }
 

@@ -5,8 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::Context;
 use serde::Serialize;
 
+use crate::hardened::integer::Integer;
 use crate::hardened::timestamp::Timestamp;
-use crate::{Integer, Key, Write};
+
+/// The key that identifies a register.
+pub type Key = Integer;
+
+/// A register's key and its new value.
+pub type Write = (Key, Integer);
 
 /// The maximum number of registers that a node reports to the test harness for display.
 pub(crate) const MAX_DISPLAYED_REGISTERS: usize = 12;
@@ -27,7 +33,7 @@ impl Store {
     }
 
     /// Overwrites a register, whatever its timestamp.
-    pub(crate) fn set(&mut self, key: Key, timestamp: Timestamp, value: Integer) {
+    fn set(&mut self, key: Key, timestamp: Timestamp, value: Integer) {
         if let Some((previous, _)) = self.registers.insert(key, (timestamp, value)) {
             self.most_recent.remove(&(previous, key));
         }

@@ -15,19 +15,6 @@ pub(crate) struct Timestamp {
     pub(crate) origin: Origin,
 }
 
-impl Default for Timestamp {
-    /// Returns a timestamp that is earlier than all others.
-    fn default() -> Self {
-        Self {
-            time: 0,
-            origin: Origin {
-                node: 0,
-                incarnation: 0,
-            },
-        }
-    }
-}
-
 /// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014).
 ///
 /// Like a Lamport clock, it stays ahead of every timestamp that this node has seen. Transaction isolation requires only

@@ -1,10 +1,10 @@
 //! Runs several node implementations against the *adversary*. The adversary is a fault injector that chooses its
-//! targets by watching the run. Each implementation is called a *strategy*, and the enum `Variant` lists the
+//! targets by watching the run. Each implementation is called a *strategy*, and the enum `Strategy` lists the
 //! strategies.
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
-use txn_rw_register::Variant;
+use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
@@ -21,10 +21,10 @@ fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-fn run_strategy(config: &Configuration, strategy: Variant) -> Run {
+fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx))
+        .nodes(config.nodes, move |cx: &Context| strategy.node(cx, ROUND))
         .run(config.load_like(txn_load("read-committed")))
 }
 
@@ -46,26 +46,26 @@ fn rounds_strategy_is_read_atomic() {
 #[test]
 #[ignore = "a long search"]
 fn simple_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_strategy(config, Variant::Simple));
+    assert_stays_read_atomic(|config| run_strategy(config, Strategy::Simple));
 }
 
 #[test]
 #[ignore = "a long search"]
 fn clocks_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_strategy(config, Variant::Clocks));
+    assert_stays_read_atomic(|config| run_strategy(config, Strategy::Clocks));
 }
 
 #[test]
 #[ignore = "a long search"]
 fn counters_strategy_is_read_atomic() {
-    assert_stays_read_atomic(|config| run_strategy(config, Variant::Counters));
+    assert_stays_read_atomic(|config| run_strategy(config, Strategy::Counters));
 }
 
 #[test]
 #[ignore = "a long search"]
 fn adversary_finds_divergence_in_write_sets_strategy() {
     assert_adversary_finds_bug(swarm(), |config| {
-        let run = run_strategy(config, Variant::WriteSets);
+        let run = run_strategy(config, Strategy::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
         // `final_state` returns an error if the final reads disagree.
         final_state(&Transactions::from_history(run.history())).is_err()

@@ -4,10 +4,10 @@ use eddy_harness::workload;
 use serde_json::json;
 use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
-use txn_rw_register::Variant;
+use txn_rw_register::{ROUND, Strategy};
 
 fn challenge() -> Challenge {
-    let steps = Step::all(Variant::node);
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
     Challenge {
         options: &[("consistency-models", "monotonic-atomic-view")],
         grows_in_a_partition: true,

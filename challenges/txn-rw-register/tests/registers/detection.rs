@@ -6,7 +6,7 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use txn_rw_register::Variant;
+use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::{final_state, find_fractured_reads, find_write_cycle};
 use crate::load::{assert_checker_accepts, txn_load};
@@ -28,7 +28,7 @@ fn partially_visible_transactions_are_detected() {
             .client(0, (1..=50).map(writing_txn))
             .client(1, ["txn [[:r 0 nil] [:r 1 nil]]"; 50]);
         let run = Simulation::new(seed)
-            .nodes(2, |cx: &Context| Variant::Writes.node(cx))
+            .nodes(2, |cx: &Context| Strategy::Writes.node(cx, ROUND))
             .latency(Latency::exponential(ms(50)))
             .run(load);
         run.assert_valid();

@@ -8,7 +8,7 @@ use eddy_harness::generator::Invocation;
 use eddy_harness::simulation::{Load, Run};
 use eddy_harness::workload;
 use glomers::Context;
-use txn_rw_register::{ROUND_INTERVAL, Registers};
+use txn_rw_register::{ROUND, Registers};
 
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
 use crate::transaction::{Transactions, txn_reading_all_registers};
@@ -28,7 +28,7 @@ pub fn txn_load(model: &str) -> Load {
 
 /// Returns a node that runs this crate's hardened solution with default options.
 pub fn node(cx: &Context) -> Registers {
-    Registers::new(cx, ROUND_INTERVAL)
+    Registers::new(cx, ROUND)
 }
 
 /// Runs the workload's checker on the history of `run`, using the consistency model named `model`.

@@ -1,4 +1,4 @@
-//! Tests the simple solution, `Variant::Simple`.
+//! Tests the simple solution, `Strategy::Simple`.
 //!
 //! The first argument of `for_seeds` and `for_each` is the default number of seeds. To run more seeds, set
 //! `EDDY_SEEDS`, for example to 200.
@@ -7,7 +7,7 @@ use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
-use txn_rw_register::Variant;
+use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::find_lost_writes;
 use crate::load::{
@@ -16,7 +16,7 @@ use crate::load::{
 };
 
 fn node(cx: &Context) -> AnyNode {
-    Variant::Simple.node(cx)
+    Strategy::Simple.node(cx, ROUND)
 }
 
 /// Strict serializability implies that a transaction reads its own writes, so this test covers that property too.

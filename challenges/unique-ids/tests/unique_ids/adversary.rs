@@ -3,7 +3,7 @@
 
 use eddy_harness::simulation::{FaultKind, secs};
 use glomers::Context;
-use unique_ids::strategy::Strategy;
+use unique_ids::Strategy;
 
 use test_support::attack::{Traffic, assert_survives};
 

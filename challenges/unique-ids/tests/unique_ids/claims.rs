@@ -1,16 +1,14 @@
 //! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
 
-use std::rc::Rc;
-
 use eddy_harness::run::warning::WarningKind;
 use eddy_harness::workload;
 use serde_json::Value;
 use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Step};
-use unique_ids::strategy::Strategy;
+use unique_ids::Strategy;
 
 fn challenge() -> Challenge {
-    let steps = Step::all_with(|strategy: Strategy| Rc::new(move |cx| strategy.node(cx)));
+    let steps = Step::all(Strategy::node);
     Challenge {
         has_peer_messages: false,
         ..Challenge::new(env!("CARGO_PKG_NAME"), workload::UniqueIds, steps)

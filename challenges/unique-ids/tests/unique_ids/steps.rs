@@ -7,7 +7,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::Context;
-use unique_ids::strategy::Strategy;
+use unique_ids::Strategy;
 
 use crate::load;
 

@@ -314,7 +314,9 @@ fn final_polls_include_manually_sent_keys() {
     });
     let schedule = Schedule::parse(&sends.join("\n"), &["n0".to_owned()]).unwrap();
     let run = Simulation::new(3)
-        .nodes(1, |cx: &Context| kafka::Strategy::Leader.node(cx))
+        .nodes(1, |cx: &Context| {
+            kafka::Strategy::Leader.node(cx, kafka::Settings::default())
+        })
         .commands(schedule)
         .run(Load::of(workload::Kafka).rate(50.0).time_limit(secs(3)));
     run.assert_valid();

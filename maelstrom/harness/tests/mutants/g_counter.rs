@@ -1,13 +1,13 @@
 //! Mutants for the g-counter workload. A *mutant* is a solution with one deliberate flaw, and the checker must reject
 //! it.
 //!
-//! The g-counter lesson presents a series of solutions, called *steps*, which implement the `Step` trait. Most counters
-//! here implement that trait too. `StepNode` turns such a counter into a node.
+//! Three mutants are steps of the g-counter lesson. The others implement [`Counter`].
+
+mod node;
 
 use std::cell::Cell;
 
-use ::g_counter::Strategy;
-use ::g_counter::node::{Step, StepNode};
+use ::g_counter::{Options, Strategy};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
@@ -16,6 +16,7 @@ use tokio::time::sleep;
 
 use crate::fault_profile::FaultProfile;
 use crate::suite::{Mutant, MutantSuite};
+use node::{Counter, CounterNode};
 
 /// Each `flaw` completes the phrase "nodes that ...".
 pub static SUITE: MutantSuite = MutantSuite::new(
@@ -67,12 +68,12 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-fn run<M: Step + Default>(profile: FaultProfile, seed: Seed) -> Run {
+fn run<M: Counter + Default>(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, |cx: &Context| {
             cx.set_call_timeout(secs(4));
-            StepNode(M::default())
+            CounterNode(M::default())
         }),
     )
 }
@@ -83,7 +84,7 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
         profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| {
             cx.set_call_timeout(secs(4));
-            strategy.node(cx)
+            strategy.node(cx, Options::default())
         }),
     )
 }
@@ -107,7 +108,7 @@ fn correct_version_is_accepted() {
 #[derive(Default)]
 struct Correct;
 
-impl Step for Correct {
+impl Counter for Correct {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         cx.lin_kv()
             .update("sum", |sum: Option<u64>| sum.unwrap_or(0) + delta)
@@ -124,7 +125,7 @@ impl Step for Correct {
 #[derive(Default)]
 struct NeverReplicates(Cell<u64>);
 
-impl Step for NeverReplicates {
+impl Counter for NeverReplicates {
     async fn add(&self, delta: u64, _: &Context) -> Result<()> {
         self.0.update(|sum| sum + delta);
         Ok(())
@@ -139,7 +140,7 @@ impl Step for NeverReplicates {
 #[derive(Default)]
 struct SendsOnce(Cell<u64>);
 
-impl Step for SendsOnce {
+impl Counter for SendsOnce {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         self.0.update(|sum| sum + delta);
         // Forward the request only if it came from a client. Client IDs start with `c`.
@@ -160,7 +161,7 @@ impl Step for SendsOnce {
 #[derive(Default)]
 struct AcknowledgesEarly(Cell<u64>);
 
-impl Step for AcknowledgesEarly {
+impl Counter for AcknowledgesEarly {
     async fn add(&self, delta: u64, _: &Context) -> Result<()> {
         self.0.update(|pending| pending + delta);
         Ok(())
@@ -183,7 +184,7 @@ impl Step for AcknowledgesEarly {
 #[derive(Default)]
 struct AddsTwice;
 
-impl Step for AddsTwice {
+impl Counter for AddsTwice {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         let short_timeout_kv = cx.lin_kv().within(ms(500));
         let add = async || {

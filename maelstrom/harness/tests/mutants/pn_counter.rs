@@ -13,7 +13,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use ::pn_counter::Strategy;
+use ::pn_counter::{ROUND, Strategy};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
@@ -178,7 +178,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 fn run_naive_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx)),
+        Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx, ROUND)),
     )
 }
 

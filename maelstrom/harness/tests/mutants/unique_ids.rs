@@ -49,7 +49,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "count from zero after a restart",
             profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |profile, seed| run_lesson_solution(Strategy::NodeCount, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::Simple, profile, seed),
         },
         Mutant {
             flaw: "use the clock without the node's id",

@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use eddy_harness::generator::Access;
 use eddy_harness::simulation::Load;
 use eddy_harness::workload::{AnyWorkload, RequestSpec, Settings, Source, Workload};
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, IntoNode, Result};
 use serde_json::Value;
 
 use super::{Limits, RATE};
@@ -147,18 +147,18 @@ pub struct Step {
 
 impl Step {
     /// Creates a step whose nodes lose all state when they restart.
-    pub fn new(name: &str, make_node: fn(&Context) -> AnyNode) -> Self {
+    pub fn new<N: IntoNode + 'static>(name: &str, make_node: fn(&Context) -> N) -> Self {
         Self {
             name: name.to_owned(),
-            prepare_run: Box::new(move || Rc::new(move |cx| Ok(make_node(cx)))),
+            prepare_run: Box::new(move || Rc::new(move |cx| any_node(make_node(cx)))),
         }
     }
 
     /// Creates such a step for each value of `--strategy`.
-    pub fn all<S: ValueEnum + Copy + Sync + 'static>(
-        make_node: fn(S, &Context) -> AnyNode,
+    pub fn all<S: ValueEnum + Copy + Sync + 'static, N: IntoNode + 'static>(
+        make_node: fn(S, &Context) -> N,
     ) -> Vec<Self> {
-        Self::all_with(move |strategy| Rc::new(move |cx| Ok(make_node(strategy, cx))))
+        Self::all_with(move |strategy| Rc::new(move |cx| any_node(make_node(strategy, cx))))
     }
 
     /// Creates a step for each value of `--strategy`. Each run calls `prepare_run`, whose result may own disks.
@@ -181,6 +181,10 @@ impl Step {
         let make_node = (self.prepare_run)();
         move |cx| make_node(cx)
     }
+}
+
+fn any_node(node: impl IntoNode) -> Result<AnyNode> {
+    node.into_node().map(AnyNode::new)
 }
 
 /// A program together with its challenge.

@@ -183,7 +183,7 @@ impl Broker {
             }
         }
 
-        let replicas = self.settings.replicas;
+        let replicas = self.replicas;
         let candidates = self.candidates(shard_index, now);
         let leader = self.shards[shard_index].leader_mut()?;
         let had_joiners = !leader.joining.is_empty();
@@ -306,8 +306,7 @@ impl Broker {
                     .in_sync
                     .iter()
                     .filter(|member| member.node != self.me.node);
-                others.count() >= self.settings.replicas
-                    && follower.settled_version == Some(record.version)
+                others.count() >= self.replicas && follower.settled_version == Some(record.version)
             }
             _ => false,
         };

@@ -41,7 +41,10 @@ pub struct Broker {
     /// This node's index and incarnation number. The incarnation number increases on every restart. It is 0 until the
     /// node has obtained its number from lin-kv.
     me: Member,
-    settings: Settings,
+    /// The maximum delay that batching may add to a request.
+    budget: Duration,
+    /// The desired number of in-sync replicas of each shard.
+    replicas: usize,
     /// A shard commits nothing while fewer replicas than this are in sync, including the leader.
     min_in_sync: usize,
     shards: Vec<Shard>,
@@ -70,8 +73,9 @@ impl Broker {
         };
         Self {
             me,
-            settings,
-            min_in_sync: settings.default_min_in_sync(node_count),
+            budget: settings.budget,
+            replicas: settings.replicas_for(node_count),
+            min_in_sync: settings.min_in_sync_for(node_count),
             shards: (0..node_count).map(|_| Shard::new()).collect(),
             links: Vec::new(),
             quorum_delay: Duration::ZERO,
@@ -82,22 +86,6 @@ impl Broker {
             events: Vec::new(),
             recent_keys: RecentKeys::default(),
         }
-    }
-
-    /// Replaces the default minimum of in-sync replicas.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error unless `count` is between 1 and the number of replicas.
-    pub fn set_min_in_sync(&mut self, count: usize) -> Result<(), String> {
-        let replicas = self.settings.replicas;
-        if !(1..=replicas).contains(&count) {
-            return Err(format!(
-                "--min-in-sync is {count}, but must be between 1 and the number of replicas, which is {replicas}"
-            ));
-        }
-        self.min_in_sync = count;
-        Ok(())
     }
 
     /// Starts the broker. In its first incarnation, the broker begins with a fixed initial leadership record for each
@@ -113,7 +101,7 @@ impl Broker {
         }
         let node_count = self.shards.len();
         for shard in 0..node_count {
-            let initial_record = Leadership::initial(shard, node_count, self.settings.replicas);
+            let initial_record = Leadership::initial(shard, node_count, self.replicas);
             self.adopt(shard, initial_record, now);
         }
     }
@@ -175,13 +163,12 @@ impl Broker {
         }
         let shard = &mut self.shards[shard_index];
         let earlier_count = shard.requests.release();
-        // `settings.budget` is the maximum delay that batching may add to a request.
         match shard.remote_leader() {
-            Some(leader) => self.links[leader.node].request_within(self.settings.budget, now),
+            Some(leader) => self.links[leader.node].request_within(self.budget, now),
             None => {
                 self.append_local_requests(shard_index, earlier_count);
                 for member in self.other_required_members(shard_index) {
-                    self.links[member.node].request_within(self.settings.budget, now);
+                    self.links[member.node].request_within(self.budget, now);
                 }
                 self.schedule_replication(shard_index, now);
             }

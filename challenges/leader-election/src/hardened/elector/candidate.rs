@@ -11,8 +11,7 @@ use glomers::NodeId;
 
 use super::leader::Leader;
 use super::{Elector, Role};
-use crate::Term;
-use crate::hardened::message::{Message, Packet};
+use crate::hardened::message::{Message, Packet, Term};
 
 /// A node that is trying to be elected.
 #[derive(Debug)]

@@ -13,8 +13,7 @@ use std::time::Duration;
 use glomers::NodeId;
 
 use super::{Elector, Role};
-use crate::Term;
-use crate::hardened::message::Message;
+use crate::hardened::message::{Message, Term};
 
 /// The state of a node while it is the leader. Each `Duration` in this struct is a point in time on the node's clock.
 #[derive(Debug)]

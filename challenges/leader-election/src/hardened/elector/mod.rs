@@ -28,9 +28,8 @@ use rand_chacha::ChaCha8Rng;
 
 use self::candidate::Candidate;
 use self::leader::Leader;
-use super::message::{Message, Packet};
 use super::timing::Timing;
-use crate::Term;
+use crate::hardened::message::{Message, Packet, Term};
 
 /// Limits the unsent messages in the output. The limit is this constant times the cluster size.
 ///

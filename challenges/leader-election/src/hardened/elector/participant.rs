@@ -11,8 +11,7 @@ use glomers::NodeId;
 use raft::{Admission, AdmissionState, LogEnd, Participant, Purpose, Report};
 
 use super::{Elector, Role};
-use crate::Term;
-use crate::hardened::message::{Message, Packet};
+use crate::hardened::message::{Message, Packet, Term};
 
 impl Elector {
     /// Creates the [`Admission`] for this elector at startup. `stored_state` is the admission state that was read from

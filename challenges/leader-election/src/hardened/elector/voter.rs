@@ -7,8 +7,7 @@ use std::time::Duration;
 use glomers::NodeId;
 
 use super::{Elector, Role};
-use crate::Term;
-use crate::hardened::message::{Message, Packet};
+use crate::hardened::message::{Message, Packet, Term};
 
 impl Elector {
     /// Returns whether the node must not vote, because its promise or its own lease has not expired.

@@ -6,10 +6,9 @@
 use std::rc::Rc;
 
 use glomers::prelude::*;
-use leader_election::Bully;
-use leader_election::bully::Message;
 
-use super::{ExecutedCommand, PrimaryBackup, Step};
+use super::election::{Bully, Message};
+use super::{ExecutedCommand, PrimaryBackup, Scheme};
 
 /// Chooses the primary with the Bully leader election algorithm.
 pub(crate) struct HighestId(Rc<Bully>);
@@ -20,9 +19,9 @@ impl HighestId {
     }
 }
 
-impl Step for HighestId {
+impl Scheme for HighestId {
     fn primary(&self, _: &PrimaryBackup, _: &[NodeId], cx: &Context) -> Option<NodeId> {
-        self.0.leader(cx).map(|(leader, _)| leader)
+        self.0.leader(cx)
     }
 
     fn replicate_and_reply(

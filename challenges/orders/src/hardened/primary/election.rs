@@ -16,24 +16,22 @@ use glomers::prelude::*;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use super::{next_wall_clock_term, positions_by_node};
-use crate::Term;
-use crate::watched::report_election_state;
+/// A number that identifies one coordinator's period of leadership.
+type Term = u64;
 
 /// The interval between the coordinator's heartbeats.
-pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
 /// How long a node waits for a heartbeat before it suspects that the coordinator has crashed. By then, the node has
-/// missed two heartbeats. The hardened solution, [`Lease`](crate::Lease), uses a lease of the same length, so
-/// both algorithms detect a crash about equally fast.
-pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
+/// missed two heartbeats.
+const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// How long a node waits for an OK before it assumes that all higher nodes have crashed.
-pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
+const OK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// After receiving an OK, a node waits this long for a new coordinator. If none announces itself, the node starts
 /// another election.
-pub const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
+const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The messages of the algorithm.
 #[derive(Debug, Serialize, Deserialize)]
@@ -69,7 +67,6 @@ enum Phase {
     /// The node follows a coordinator. If no heartbeat arrives by `deadline`, the node begins an election.
     Following {
         coordinator: NodeId,
-        term: Term,
         deadline: Instant,
     },
     /// The node has sent ELECTION. If no OK arrives by `deadline`, the node becomes the coordinator.
@@ -80,7 +77,8 @@ enum Phase {
 
 /// A node that runs the Bully algorithm.
 pub struct Bully {
-    /// Each node's position in the node list. A later position counts as a higher ID.
+    /// Each node's position in the node list. A later position counts as a higher ID. Comparing IDs as strings
+    /// would put `n10` before `n9`.
     positions: BTreeMap<NodeId, usize>,
     /// This node's position.
     position: usize,
@@ -97,7 +95,7 @@ impl Bully {
     /// Creates a node that begins an election as soon as [`run`](Self::run) starts. The algorithm requires an election
     /// whenever a node restarts.
     pub fn new(cx: &Context) -> Self {
-        let positions = positions_by_node(cx);
+        let positions: BTreeMap<NodeId, usize> = cx.nodes().iter().cloned().zip(0..).collect();
         Self {
             position: positions[cx.id()],
             positions,
@@ -111,13 +109,11 @@ impl Bully {
         }
     }
 
-    /// Returns the coordinator and its term, or `None` during an election.
-    pub fn leader(&self, cx: &Context) -> Option<(NodeId, Term)> {
+    /// Returns the coordinator, or `None` during an election.
+    pub fn leader(&self, cx: &Context) -> Option<NodeId> {
         match &self.state.borrow().phase {
-            Phase::Coordinating { term, .. } => Some((cx.id().into(), *term)),
-            Phase::Following {
-                coordinator, term, ..
-            } => Some((coordinator.clone(), *term)),
+            Phase::Coordinating { .. } => Some(cx.id().into()),
+            Phase::Following { coordinator, .. } => Some(coordinator.clone()),
             Phase::Electing { .. } | Phase::Waiting { .. } => None,
         }
     }
@@ -173,20 +169,25 @@ impl Bully {
     /// Runs the algorithm's timers. Call this from `Node::background`.
     pub async fn run(&self, cx: &Context) {
         loop {
-            let leader = self.leader(cx);
-            let (deadline, term) = {
-                let state = self.state.borrow();
-                (state.phase.deadline(), state.highest_term)
-            };
-            let is_electing = leader.is_none();
-            // Report this node's role to the test harness, which displays it.
-            report_election_state(cx, leader, term, is_electing);
+            cx.show(|| self.displayed_state(cx));
+            let deadline = self.state.borrow().phase.deadline();
             tokio::select! {
                 biased;
                 () = self.state_changed.notified() => {}
                 () = sleep_until(deadline) => self.on_timeout(cx),
             }
         }
+    }
+
+    /// Returns this node's role, term and coordinator, which Eddy displays.
+    fn displayed_state(&self, cx: &Context) -> Value {
+        let state = self.state.borrow();
+        let role = match state.phase {
+            Phase::Coordinating { .. } => "leader",
+            Phase::Following { .. } => "follower",
+            Phase::Electing { .. } | Phase::Waiting { .. } => "candidate",
+        };
+        json!({ "role": role, "term": state.highest_term, "leader": self.leader(cx) })
     }
 
     /// Handles the timeout of the current phase.
@@ -220,7 +221,9 @@ impl Bully {
 
     /// Becomes the coordinator, and sends COORDINATOR to all lower nodes.
     fn become_coordinator(&self, state: &mut State, cx: &Context) {
-        let term = next_wall_clock_term(cx, state.highest_term);
+        // Terms are not stored. Taking them from the wall clock usually keeps them increasing across a restart.
+        let wall_clock = cx.wall_clock().as_millis() as Term;
+        let term = wall_clock.max(state.highest_term + 1);
         state.highest_term = term;
         let deadline = Instant::now() + HEARTBEAT_INTERVAL;
         state.phase = Phase::Coordinating { term, deadline };
@@ -235,7 +238,6 @@ impl State {
         self.highest_term = self.highest_term.max(term);
         self.phase = Phase::Following {
             coordinator: coordinator.into(),
-            term,
             deadline: Instant::now() + SUSPECT_AFTER,
         };
     }

@@ -1,15 +1,17 @@
 //! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands and
 //! forwards them to the backups.
 //!
-//! Two strategies, `bully` and `ring`, use this module. Each implements [`Step`] to choose the primary and to
+//! Two strategies, `bully` and `ring`, use this module. Each implements [`Scheme`] to choose the primary and to
 //! decide when the client gets its reply.
 //!
 //! Both assume that a silent node has crashed. A partition can therefore cause split brain: two primaries sell
 //! the same items. When the partition heals, one primary discards its state and adopts the other primary's state.
 
-pub(super) mod bully;
+mod bully;
+pub(crate) mod election;
 mod replica;
-pub(super) mod ring;
+mod ring;
+pub(crate) mod server;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -21,8 +23,7 @@ use rand::RngExt;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use self::replica::Replica;
-pub use self::replica::Version;
+use self::replica::{Replica, Version};
 use crate::hardened::replicas::{Replicas, ready_receiver};
 use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
@@ -84,7 +85,7 @@ struct PrimaryOk {
 }
 
 /// The behavior that differs between the two strategies: which node is the primary, and when a client gets its reply.
-pub(crate) trait Step: 'static {
+pub(crate) trait Scheme: 'static {
     /// Returns which of a shard's `members` this node believes to be the primary, or `None` if it knows of no primary.
     fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
     -> Option<NodeId>;
@@ -101,7 +102,7 @@ pub(crate) trait Step: 'static {
     fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
-    fn receive_bully(&self, _cx: &Context, _message: leader_election::bully::Message) {}
+    fn receive_bully(&self, _cx: &Context, _message: election::Message) {}
 }
 
 /// A command that the primary has executed but not yet replicated.
@@ -119,7 +120,7 @@ pub(crate) struct ExecutedCommand {
 pub(crate) struct PrimaryBackup(Rc<Inner>);
 
 struct Inner {
-    step: Box<dyn Step>,
+    scheme: Box<dyn Scheme>,
     /// For each shard, the nodes that hold a replica.
     members: BTreeMap<ShardId, Vec<NodeId>>,
     replicas: RefCell<BTreeMap<ShardId, Replica>>,
@@ -133,7 +134,7 @@ impl PrimaryBackup {
     /// Creates an empty replica of each shard that has this node as a member.
     pub(crate) fn new(
         cx: &Context,
-        step: impl Step,
+        scheme: impl Scheme,
         members: BTreeMap<ShardId, Vec<NodeId>>,
     ) -> Self {
         let own_shards = members
@@ -144,7 +145,7 @@ impl PrimaryBackup {
             .collect();
         let last_heard = cx.peers().iter().map(|peer| (peer.clone(), Instant::now()));
         Self(Rc::new(Inner {
-            step: Box::new(step),
+            scheme: Box::new(scheme),
             replicas: RefCell::new(replicas),
             last_heard: RefCell::new(last_heard.collect()),
             is_ready: Cell::new(false),
@@ -153,9 +154,9 @@ impl PrimaryBackup {
     }
 
     /// Handles a message of the Bully algorithm.
-    pub(crate) fn receive_bully(&self, cx: &Context, message: leader_election::bully::Message) {
+    pub(crate) fn receive_bully(&self, cx: &Context, message: election::Message) {
         if self.0.is_ready.get() {
-            self.0.step.receive_bully(cx, message);
+            self.0.scheme.receive_bully(cx, message);
         }
     }
 
@@ -319,7 +320,7 @@ impl Replicas for PrimaryBackup {
             output,
             reply_sender,
         };
-        self.0.step.replicate_and_reply(self, executed, cx);
+        self.0.scheme.replicate_and_reply(self, executed, cx);
         Some(output_receiver)
     }
 
@@ -341,7 +342,7 @@ impl Replicas for PrimaryBackup {
             return None;
         }
         let members = self.0.members.get(&shard)?;
-        self.0.step.primary(self, members, cx)
+        self.0.scheme.primary(self, members, cx)
     }
 
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>> {
@@ -355,7 +356,7 @@ impl Replicas for PrimaryBackup {
     }
 
     async fn run(&self, cx: &Context) {
-        self.0.step.join_cluster(self, cx);
+        self.0.scheme.join_cluster(self, cx);
         loop {
             for peer in cx.peers() {
                 cx.send(peer, &OutgoingMessage::Primary(Message::Alive));

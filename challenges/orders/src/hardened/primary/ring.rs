@@ -6,12 +6,12 @@
 
 use glomers::prelude::*;
 
-use super::{ExecutedCommand, PrimaryBackup, Step};
+use super::{ExecutedCommand, PrimaryBackup, Scheme};
 
 /// Chooses a shard's first live member to be the primary.
 pub(crate) struct FirstLive;
 
-impl Step for FirstLive {
+impl Scheme for FirstLive {
     fn primary(
         &self,
         replicas: &PrimaryBackup,

@@ -1,15 +1,23 @@
-//! Kept only for backward compatibility. This is the node that runs a [`Step`].
+//! The node that serves the g-counter workload from a [`Counter`].
 
 use glomers::prelude::*;
 
-pub use crate::hardened::protocol::{Reply, Request};
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    Add { delta: u64 },
+    Read,
+}
 
-/// The part of a node that differs between steps: how it updates and reads the sum.
-#[allow(
-    async_fn_in_trait,
-    reason = "nodes are single-threaded, so the futures need no `Send` bound"
-)]
-pub trait Step: 'static {
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    AddOk {},
+    ReadOk { value: u128 },
+}
+
+/// The part of a node that differs between mutants: how it updates and reads the sum.
+pub trait Counter: 'static {
     /// Adds to the counter.
     async fn add(&self, delta: u64, cx: &Context) -> Result<()>;
 
@@ -20,10 +28,10 @@ pub trait Step: 'static {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// A counter node that delegates to a [`Step`].
-pub struct StepNode<S>(pub S);
+/// A counter node that delegates to a [`Counter`].
+pub struct CounterNode<C>(pub C);
 
-impl<S: Step> Node for StepNode<S> {
+impl<C: Counter> Node for CounterNode<C> {
     type Request = Request;
     type Reply = Reply;
 

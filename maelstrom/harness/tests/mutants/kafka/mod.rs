@@ -6,7 +6,7 @@ mod storage;
 
 use std::collections::BTreeMap;
 
-use ::kafka::Strategy;
+use ::kafka::{Settings, Strategy};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
 use eddy_harness::workload;
@@ -192,7 +192,9 @@ fn run_at_high_rate<S: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
 fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(2, move |cx: &Context| strategy.node(cx)),
+        Simulation::new(seed).nodes(2, move |cx: &Context| {
+            strategy.node(cx, Settings::default())
+        }),
     )
 }
 

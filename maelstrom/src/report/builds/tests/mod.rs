@@ -103,8 +103,11 @@ fn main_trends(builds: &[Vec<Measurement>]) -> [Trend; 3] {
 
 #[test]
 fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
-    let mut builds = [kafka::Variant::CompareAndSet, kafka::Variant::Leader]
-        .map(|step| simulate_build("5c", 2, step as u64, move |cx| step.node(cx)));
+    let mut builds = [kafka::Strategy::CompareAndSet, kafka::Strategy::Leader].map(|step| {
+        simulate_build("5c", 2, step as u64, move |cx| {
+            step.node(cx, kafka::Settings::default())
+        })
+    });
     assert_eq!(main_trends(&builds)[0], Trend::Lower);
     for runs in &mut builds {
         runs.truncate(1);
@@ -115,8 +118,15 @@ fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
 
 #[test]
 fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
-    let builds = [g_counter::Variant::ChangeFirst, g_counter::Variant::OwnKey]
-        .map(|step| simulate_build("4", 20, step as u64, move |cx| step.node(cx)));
+    let builds = [
+        g_counter::Strategy::ChangeFirst,
+        g_counter::Strategy::OwnKey,
+    ]
+    .map(|step| {
+        simulate_build("4", 20, step as u64, move |cx| {
+            step.node(cx, g_counter::Options::default())
+        })
+    });
     let [messages, median, max] = main_trends(&builds);
     assert_eq!([messages, median], [Trend::Higher, Trend::Same]);
     assert_ne!(max, Trend::Higher);

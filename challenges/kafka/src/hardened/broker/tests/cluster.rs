@@ -115,7 +115,7 @@ impl SimulatedCluster {
     pub fn new(seed: u64, node_count: usize, replicas: usize, rates: FaultRates) -> Self {
         let now = Instant::now();
         let settings = Settings {
-            replicas,
+            replicas: Some(replicas),
             ..Settings::default()
         };
         let start_broker = |node| {

@@ -12,7 +12,7 @@ use crate::hardened::wire::Batch;
 #[test]
 fn displayed_state_has_only_the_most_recent_keys() {
     let now = Instant::now();
-    let mut broker = Broker::new(0, 1, Settings::default().for_nodes(1));
+    let mut broker = Broker::new(0, 1, Settings::default());
     broker.start(1, now);
     for key in (0..=150).chain([7]) {
         broker.submit(key.to_string().into(), Payload::Msg(1.into()), now);
@@ -26,7 +26,7 @@ fn displayed_state_has_only_the_most_recent_keys() {
 #[test]
 fn poll_is_limited_in_bytes_but_returns_a_message_of_any_size() {
     let now = Instant::now();
-    let mut broker = Broker::new(0, 1, Settings::default().for_nodes(1));
+    let mut broker = Broker::new(0, 1, Settings::default());
     broker.start(1, now);
     for (key, count, bytes) in [("a", 9, 200_000), ("b", 9, 200_000), ("c", 2, 1_100_000)] {
         for _ in 0..count {

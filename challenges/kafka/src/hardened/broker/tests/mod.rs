@@ -124,7 +124,7 @@ fn committed_entries_survive_any_crashes_of_a_minority() {
             crash_budget: Some(crashes),
             ..FAULTS
         };
-        let replicas = Settings::for_cluster(nodes).for_nodes(nodes).replicas;
+        let replicas = Settings::default().replicas_for(nodes);
         assert_replicas_agree(nodes, replicas, rates, 0.005);
     }
 }

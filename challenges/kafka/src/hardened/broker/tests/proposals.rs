@@ -34,7 +34,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
 /// equals `from`.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
-        replicas: 2,
+        replicas: Some(2),
         ..Settings::default()
     };
     let node = 2;

@@ -173,9 +173,7 @@ fn ack_of_first_entry() -> Batch {
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);
-    n0.broker
-        .set_min_in_sync(2)
-        .expect("there are three replicas");
+    n0.broker.min_in_sync = 2;
     assert_eq!(n0.run_until_proposal(3500, &[1]), None);
     let record = n0
         .run_until_proposal(1000, &[1])
