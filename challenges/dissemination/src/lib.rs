@@ -87,11 +87,10 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
 pub use gossip::Gossip;
-pub use logs::{Item, Origin, Run, Vector};
+pub use logs::{Item, Origin};
 pub use windows::Windows;
 
 use replica::Replica;
-use star::Sending;
 
 /// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
@@ -102,26 +101,14 @@ pub struct Dissemination<T: Item> {
 
 impl<T: Item> Dissemination<T> {
     /// Creates the protocol state for this node. Nothing is sent until [`run`](Dissemination::run) is polled.
-    ///
-    /// A node holds its values until just before the hub's next round, so that they share a message. A crash loses the
-    /// values that it holds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
-        Self::with_sending(cx, windows, Sending::BeforeEachRound)
-    }
-
-    /// Like [`new`](Dissemination::new), but a node sends each value to the hub at once, in a message of its own.
-    pub fn eager(cx: &Context, windows: Windows) -> Self {
-        Self::with_sending(cx, windows, Sending::AtOnce)
-    }
-
-    fn with_sending(cx: &Context, windows: Windows, sending: Sending) -> Self {
         let nodes = cx.nodes();
         let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
         let origin = Origin {
             node: me,
             incarnation: cx.rng().random(),
         };
-        let replica = Replica::new(origin, nodes.len(), windows, sending, Instant::now());
+        let replica = Replica::new(origin, nodes.len(), windows, Instant::now());
         Self {
             cx: cx.clone(),
             replica: RefCell::new(replica),
@@ -173,11 +160,6 @@ impl<T: Item> Dissemination<T> {
     /// it restarts.
     pub fn origin(&self) -> Origin {
         self.replica.borrow().origin
-    }
-
-    /// Returns how much of every origin's log this node holds.
-    pub fn vector(&self) -> Vector {
-        self.replica.borrow().state.logs.vector()
     }
 }
 

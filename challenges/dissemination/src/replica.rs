@@ -1,7 +1,5 @@
 //! One node's logs, and the two ways in which they are replicated: a fast path, and the repairs behind it.
 
-use std::time::Duration;
-
 use tokio::time::Instant;
 
 use crate::direct::Direct;
@@ -13,7 +11,7 @@ use crate::reassembly::Reassembly;
 use crate::repair::Repair;
 use crate::rtt::Rtt;
 use crate::scale::GroupHub;
-use crate::star::{Hub, Leaf, Link, Sending, Star};
+use crate::star::{Hub, Leaf, Link, Star};
 use crate::state::State;
 use crate::windows::Windows;
 
@@ -30,13 +28,7 @@ pub(crate) struct Replica<T: Item> {
 }
 
 impl<T: Item> Replica<T> {
-    pub(crate) fn new(
-        origin: Origin,
-        node_count: usize,
-        windows: Windows,
-        sending: Sending,
-        now: Instant,
-    ) -> Self {
+    pub(crate) fn new(origin: Origin, node_count: usize, windows: Windows, now: Instant) -> Self {
         let me = origin.node;
         let round = windows.round;
         let layout = Layout::new(node_count);
@@ -61,13 +53,13 @@ impl<T: Item> Replica<T> {
         };
         let protocol: Box<dyn Protocol<T>> = match windows.direct {
             Some(window) => {
-                let star = star(hub, leaves, round, sending, now);
+                let star = star(hub, leaves, windows, now);
                 Box::new(Direct::new(star, origin, node_count, window))
             }
             None if has_groups && layout.group(me).start == me => {
-                Box::new(GroupHub::new(me, layout, round, sending, now))
+                Box::new(GroupHub::new(me, layout, windows, now))
             }
-            None => Box::new(star(hub, leaves, round, sending, now)),
+            None => Box::new(star(hub, leaves, windows, now)),
         };
         Self {
             origin,
@@ -155,15 +147,9 @@ impl<T: Item> Replica<T> {
     }
 }
 
-fn star(
-    hub: Option<usize>,
-    leaves: Vec<usize>,
-    round: Duration,
-    sending: Sending,
-    now: Instant,
-) -> Star {
+fn star(hub: Option<usize>, leaves: Vec<usize>, windows: Windows, now: Instant) -> Star {
     match hub {
-        Some(hub) => Star::Leaf(Leaf::new(hub, round)),
-        None => Star::Hub(Hub::new(leaves, round, sending, now)),
+        Some(hub) => Star::Leaf(Leaf::new(hub, windows.round)),
+        None => Star::Hub(Hub::new(leaves, windows, now)),
     }
 }

@@ -13,14 +13,19 @@ pub struct Windows {
     /// mode, a value arrives in one hop but costs one message per node, and rounds serve only to repair losses. If
     /// `None`, all values travel through the hub.
     pub direct: Option<Duration>,
+    /// Whether a node sends each value to the hub at once, in a message of its own. Otherwise it holds its values until
+    /// just before the hub's next round, so that they share a message, and a crash loses the values that it holds.
+    pub eager: bool,
 }
 
 impl Windows {
-    /// Returns windows with the given interval between rounds. All values travel through the hub.
+    /// Returns windows with the given interval between rounds. Nodes hold their values, and all values travel through
+    /// the hub.
     pub const fn every(round: Duration) -> Self {
         Self {
             round,
             direct: None,
+            eager: false,
         }
     }
 
@@ -31,9 +36,13 @@ impl Windows {
     }
 
     /// Returns a preset that needs few messages and delivers values within 600 ms, at 100 ms per hop. With rounds every
-    /// 350 ms and two hops, the maximum latency is 550 ms if nodes [send their values at once](crate::Dissemination::eager).
+    /// 350 ms and two hops, the maximum latency is 550 ms.
     pub const fn balanced() -> Self {
-        Self::every(Duration::from_millis(350))
+        Self {
+            // Only in a longer round does a leaf get enough values that holding them back saves many messages.
+            eager: true,
+            ..Self::every(Duration::from_millis(350))
+        }
     }
 
     /// Returns a preset that delivers values within one network hop plus 8 ms. Nodes send their values directly, and
@@ -42,6 +51,7 @@ impl Windows {
         Self {
             round: Duration::from_secs(2),
             direct: Some(Duration::from_millis(8)),
+            eager: false,
         }
     }
 }

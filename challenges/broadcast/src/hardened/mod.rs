@@ -47,15 +47,9 @@ pub struct Broadcast {
 impl Broadcast {
     /// Creates a node. `windows` limits how long the node may delay a value in order to batch it with other values.
     pub fn new(cx: &Context, windows: Windows) -> Self {
-        // Only in a longer round does a leaf get enough values that holding them back saves many messages.
-        let dissemination = if windows.round > Windows::balanced().round {
-            Dissemination::new(cx, windows)
-        } else {
-            Dissemination::eager(cx, windows)
-        };
         Self {
             values: RefCell::default(),
-            dissemination,
+            dissemination: Dissemination::new(cx, windows),
         }
     }
 }

@@ -26,7 +26,13 @@ pub fn run(config: &Configuration) -> Run {
         0 => Windows::frugal(),
         1 => Windows::balanced(),
         2 => Windows::swift(),
-        _ => Windows::every(ms(rng.random_range(1..1000))),
+        _ => {
+            let round = ms(rng.random_range(1..1000));
+            Windows {
+                eager: round <= Windows::balanced().round,
+                ..Windows::every(round)
+            }
+        }
     };
     config
         .simulation()

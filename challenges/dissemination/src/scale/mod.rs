@@ -17,8 +17,9 @@ use crate::gossip::Gossip;
 use crate::layout::Layout;
 use crate::logs::Item;
 use crate::protocol::{Arrival, Protocol};
-use crate::star::{Hub, Leaf, Sending, Star};
+use crate::star::{Hub, Leaf, Star};
 use crate::state::State;
+use crate::windows::Windows;
 use beat::Beat;
 
 const ROOT: usize = 0;
@@ -39,22 +40,16 @@ pub(crate) struct GroupHub {
 }
 
 impl GroupHub {
-    pub(crate) fn new(
-        me: usize,
-        layout: Layout,
-        interval: Duration,
-        sending: Sending,
-        now: Instant,
-    ) -> Self {
+    pub(crate) fn new(me: usize, layout: Layout, windows: Windows, now: Instant) -> Self {
+        let interval = windows.round;
         let hubs = if me == ROOT {
             let other_hubs = layout.column(ROOT).skip(1).collect();
-            // The other hubs derive the beat from the announcements.
-            Star::Hub(Hub::new(
-                other_hubs,
-                interval,
-                Sending::BeforeEachRound,
-                now,
-            ))
+            // The root is never eager, because the other hubs derive the beat from its announcements.
+            let windows = Windows {
+                eager: false,
+                ..windows
+            };
+            Star::Hub(Hub::new(other_hubs, windows, now))
         } else {
             Star::Leaf(Leaf::new(ROOT, interval))
         };
@@ -62,7 +57,7 @@ impl GroupHub {
             me,
             layout,
             interval,
-            group: Hub::new(layout.group(me).skip(1).collect(), interval, sending, now),
+            group: Hub::new(layout.group(me).skip(1).collect(), windows, now),
             hubs,
             beat: None,
             pending_since: None,

@@ -20,16 +20,10 @@ use tokio::time::Instant;
 use crate::logs::{Item, Vector};
 use crate::protocol::{Arrival, Protocol};
 use crate::state::State;
+use crate::windows::Windows;
 pub(crate) use link::Link;
 use rounds::Rounds;
 use uplink::{Timetable, Uplink};
-
-/// When leaves send their values. The hub decides that, by announcing its rounds or not.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sending {
-    AtOnce,
-    BeforeEachRound,
-}
 
 /// A node's part in one star.
 pub(crate) enum Star {
@@ -81,23 +75,19 @@ impl<T: Item> Protocol<T> for Star {
 pub(crate) struct Hub {
     leaves: Vec<usize>,
     pub(crate) rounds: Rounds,
-    sending: Sending,
+    /// Whether leaves send their values at once. They hold them only if the hub announces its rounds.
+    eager: bool,
     /// The version of the logs at the last round.
     round_version: u64,
     bypassed: Vector,
 }
 
 impl Hub {
-    pub(crate) fn new(
-        leaves: Vec<usize>,
-        interval: Duration,
-        sending: Sending,
-        now: Instant,
-    ) -> Self {
+    pub(crate) fn new(leaves: Vec<usize>, windows: Windows, now: Instant) -> Self {
         Self {
             leaves,
-            rounds: Rounds::new(interval, now),
-            sending,
+            rounds: Rounds::new(windows.round, now),
+            eager: windows.eager,
             round_version: 0,
             bypassed: Vector::default(),
         }
@@ -125,9 +115,10 @@ impl Hub {
             self.round_version = state.logs.version();
             self.rounds.depart(now);
         }
-        let next = match self.sending {
-            Sending::AtOnce => None,
-            Sending::BeforeEachRound => self.rounds.next_in(now).map(adjust),
+        let next = if self.eager {
+            None
+        } else {
+            self.rounds.next_in(now).map(adjust)
         };
         for &leaf in &self.leaves {
             let link = state.links.get_mut(&leaf).expect("a leaf has a link");

@@ -75,17 +75,19 @@ fn write_count(trial: &Trial, duration: Duration) -> usize {
 
 /// Returns the time that a leaf's margin adds to the latency.
 fn margin(windows: Windows) -> Duration {
-    match sending(windows) {
-        Sending::AtOnce => Duration::ZERO,
-        Sending::BeforeEachRound => holding_margin(windows.round),
+    if windows.eager {
+        Duration::ZERO
+    } else {
+        holding_margin(windows.round)
     }
 }
 
 /// Returns how long a value can be held for a round that an idle hub does not send, and then wait at the hub as well.
 fn wait_for_idle_hub(windows: Windows, hop: Duration) -> Duration {
-    match sending(windows) {
-        Sending::AtOnce => Duration::ZERO,
-        Sending::BeforeEachRound => margin(windows) + 2 * hop,
+    if windows.eager {
+        Duration::ZERO
+    } else {
+        margin(windows) + 2 * hop
     }
 }
 

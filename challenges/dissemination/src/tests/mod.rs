@@ -23,7 +23,6 @@ use crate::Windows;
 use crate::gossip::{Gossip, Sync as SyncHeader};
 use crate::logs::{Item, Origin};
 use crate::replica::Replica;
-use crate::star::Sending;
 use crate::timing::to_ms;
 
 /// The default one-way latency of a message.
@@ -88,7 +87,6 @@ impl<T: Item + PartialEq> Cluster<T> {
                 },
                 node_count,
                 windows,
-                sending(windows),
                 now,
             )
         };
@@ -131,7 +129,6 @@ impl<T: Item + PartialEq> Cluster<T> {
             Origin { node, incarnation },
             self.nodes.len(),
             self.windows,
-            sending(self.windows),
             self.now,
         );
         self.poll_at[node] = Some(self.now);
@@ -285,15 +282,6 @@ impl Cluster<i64> {
             (published_at >= since).then(|| *received_at - published_at)
         });
         latencies.max().expect("a value arrived")
-    }
-}
-
-/// Leaves hold their values, apart from those of broadcast's default profile.
-fn sending(windows: Windows) -> Sending {
-    if windows == Windows::balanced() {
-        Sending::AtOnce
-    } else {
-        Sending::BeforeEachRound
     }
 }
 

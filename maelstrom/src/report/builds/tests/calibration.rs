@@ -143,7 +143,11 @@ fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
 fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
     let make_node = |cx: &Context| {
         let round = Duration::from_millis(cx.rng().random_range(200..400));
-        Broadcast::new(cx, Windows::every(round))
+        let windows = Windows {
+            eager: round <= Windows::balanced().round,
+            ..Windows::every(round)
+        };
+        Broadcast::new(cx, windows)
     };
     let options = "-w broadcast --node-count 2 --time-limit 10 --rate 30";
     let builds = Vec::from_iter((0..80).map(|version| {

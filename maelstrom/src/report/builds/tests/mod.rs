@@ -135,7 +135,10 @@ fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
 #[test]
 fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
     let builds = [350, 300].map(|round_ms| {
-        let windows = Windows::every(Duration::from_millis(round_ms));
+        let windows = Windows {
+            round: Duration::from_millis(round_ms),
+            ..Windows::balanced()
+        };
         simulate_build("3d", 10, round_ms, move |cx| Broadcast::new(cx, windows))
     });
     assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);
