@@ -20,12 +20,6 @@ pub struct Envelope<C> {
     pub admission: Option<Note>,
 }
 
-impl<C> From<Packet<C>> for Envelope<C> {
-    fn from(packet: Packet<C>) -> Self {
-        Self::new(packet, None)
-    }
-}
-
 impl<C> Envelope<C> {
     /// Combines a packet with its note.
     pub fn new(Packet { term, rpc }: Packet<C>, admission: Option<Note>) -> Self {

@@ -118,6 +118,6 @@ pub use self::message::{
 };
 pub use self::persistent::{Persistent, Record};
 pub use self::replica::{LogCommand, Message, Options, Replica, StateMachine};
-pub use self::server::{ChangeRefused, Config, NotLeader, Output, Raft, ShownState};
+pub use self::server::{ChangeRefused, Config, DisplayState, NotLeader, Output, Raft};
 pub use self::session::{Sessions, Stamped};
 pub use self::wal::{Recovered, Scanned, Wal};

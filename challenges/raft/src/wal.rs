@@ -94,7 +94,7 @@ pub struct Recovered<C> {
     /// The state that the server had made durable.
     pub persistent: Persistent<C>,
     /// A diagnostic message to log, if a torn frame was truncated.
-    pub remark: Option<String>,
+    pub warning: Option<String>,
 }
 
 /// A log that has been read and validated, but not yet opened for writing.
@@ -134,7 +134,7 @@ impl Scanned {
         self.disk
             .truncate(self.intact_bytes)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
-        let remark = (self.torn_bytes > 0).then(|| {
+        let warning = (self.torn_bytes > 0).then(|| {
             format!(
                 "{name}: cut off {} bytes that were being written when the server crashed",
                 self.torn_bytes
@@ -151,7 +151,7 @@ impl Scanned {
             bytes_after_rewrite: 0,
             min_compaction_bytes,
         };
-        Ok((wal, remark))
+        Ok((wal, warning))
     }
 }
 
@@ -168,32 +168,19 @@ impl Wal {
     {
         let mut persistent = Persistent::default();
         let replay = |record: Record<C>| persistent.replay(record);
-        let (wal, remark) = Self::recover_records(disk, min_compaction_bytes, replay)?;
+        let (wal, warning) = Self::scan(disk, replay)?.open(min_compaction_bytes)?;
         Ok(Recovered {
             wal,
             persistent,
-            remark,
+            warning,
         })
     }
 
-    /// Like [`recover`](Self::recover), but passes the records to `replay` in the order in which they were written. The
-    /// caller chooses the record type `R`. With a suitable type, several servers can share one log. Returns the log,
-    /// and a diagnostic message if a torn frame was truncated.
+    /// Reads a disk without changing it, and passes the records to `replay` in the order in which they were written. The
+    /// caller chooses the record type `R`. With a suitable type, several servers can share one log.
     ///
-    /// # Errors
-    ///
-    /// Returns the same errors as [`recover`](Self::recover).
-    pub fn recover_records<R: DeserializeOwned>(
-        disk: Box<dyn Disk>,
-        min_compaction_bytes: u64,
-        replay: impl FnMut(R),
-    ) -> Result<(Self, Option<String>), Error> {
-        Self::scan(disk, replay)?.open(min_compaction_bytes)
-    }
-
-    /// Performs only the read phase of [`recover_records`](Self::recover_records), and leaves the disk unchanged. The
-    /// records may refer to other files. The caller can check those files next, and can still refuse to start without
-    /// having modified anything.
+    /// The records may refer to other files. The caller can check those files, and still refuse to start, before it
+    /// [opens](Scanned::open) the log.
     ///
     /// # Errors
     ///

@@ -127,9 +127,9 @@ impl Lease {
         let Recovered {
             wal,
             persistent,
-            remark: recovery_warning,
+            warning,
         } = Wal::recover::<NoCommand>(Box::new(disk), MAX_LOG_BYTES)?;
-        if let Some(warning) = recovery_warning {
+        if let Some(warning) = warning {
             cx.log(&warning);
         }
         let id = NodeId::from(cx.id());

@@ -52,6 +52,8 @@ pub fn read_log(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
             Record::Term { .. } => {}
         }
     };
-    Wal::recover_records(Box::new(disk), 0, replay).expect("an intact disk");
+    Wal::scan(Box::new(disk), replay)
+        .and_then(|scanned| scanned.open(0))
+        .expect("an intact disk");
     shards
 }

@@ -134,10 +134,10 @@ impl<M: StateMachine> Replica<M> {
         let Recovered {
             wal,
             persistent,
-            remark,
+            warning,
         } = recovered;
-        if let Some(remark) = remark {
-            cx.log(&remark);
+        if let Some(warning) = warning {
+            cx.log(&warning);
         }
         let id = NodeId::from(cx.id());
         let seed = cx.rng().random();

@@ -65,7 +65,7 @@ fn reopen(disks: &Disks) -> Result<Recovered<Op>, Error> {
     recover(disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0)))
 }
 
-/// The boot number (`wal.boot()`) counts how many times the server has started. `remark` is a warning that is set only
+/// The boot number (`wal.boot()`) counts how many times the server has started. `warning` is set only
 /// if recovery truncated a torn frame.
 #[test]
 fn recovery_restores_records_and_increments_the_boot_number() {
@@ -74,13 +74,13 @@ fn recovery_restores_records_and_increments_the_boot_number() {
     let Recovered {
         wal,
         persistent,
-        remark,
+        warning,
     } = reopen(&disks).expect("an undamaged disk");
     assert_eq!(
         persistent.records(),
         [vote(2), entry(1, 2), entry(2, 2), entry(3, 2)]
     );
-    assert_eq!((wal.boot(), remark), (2, None));
+    assert_eq!((wal.boot(), warning), (2, None));
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn torn_last_frame_is_truncated_and_reported() {
         disks.damage("n1", |bytes| bytes.truncate(torn_at));
         let recovered = reopen(&disks).expect("a torn write is recoverable");
         assert_eq!(recovered.persistent.log.last_index(), 2);
-        let warning = recovered.remark.expect("recovery reports the truncation");
+        let warning = recovered.warning.expect("recovery reports the truncation");
         assert!(
             warning.contains(&format!("cut off {} bytes", torn_at - last_frame_start)),
             "{warning}"
@@ -110,7 +110,7 @@ fn torn_last_frame_is_truncated_and_reported() {
         block_on(wal.write(vec![entry(3, 3)])).expect("an in-memory write succeeds");
         let recovered = reopen(&disks).expect("an undamaged disk");
         assert_eq!(recovered.persistent.log.last_term(), 3);
-        assert_eq!(recovered.remark, None);
+        assert_eq!(recovered.warning, None);
     }
 }
 

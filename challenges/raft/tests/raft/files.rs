@@ -47,7 +47,7 @@ impl TestDir {
     fn recover(&self) -> Result<(Wal, Vec<u64>), Error> {
         let disk = FileDisk::open(self.0.path(), "n0")?;
         let mut records = Vec::new();
-        let (wal, _) = Wal::recover_records(Box::new(disk), 0, |record| records.push(record))?;
+        let (wal, _) = Wal::scan(Box::new(disk), |record| records.push(record))?.open(0)?;
         Ok((wal, records))
     }
 
