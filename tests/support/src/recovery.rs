@@ -57,31 +57,16 @@ impl Bounds {
     /// Raft needs 2.4 s for three elections, after at most 5 s of waiting for the cluster. kafka replaces a node after at
     /// most 5 s. A request to the old leader takes another second to time out. The slow network adds 10 s, which pay for 50
     /// round trips: the protocol's, and those of a client that tries one node after another.
-    #[doc(hidden)]
     pub const WITH_LEADER: Self = Self {
         recovery: Bound::fast_and_slow(secs(10), secs(20)),
         failover: Bound::fast_and_slow(secs(10), secs(20)),
     };
 
     /// The same on up to 25 nodes. The timeouts are equal, but reading everything back from every node takes longer.
-    #[doc(hidden)]
     pub const LARGE_WITH_LEADER: Self = Self {
         recovery: Bound::fast_and_slow(secs(15), secs(60)),
         ..Self::WITH_LEADER
     };
-
-    /// Returns the bounds of a solution with leaders.
-    #[doc(hidden)]
-    #[deprecated(
-        note = "the bounds no longer count round trips; use `WITH_LEADER` or `LARGE_WITH_LEADER`"
-    )]
-    pub const fn with_leader(node_count: usize, _round_trips_per_node: u32) -> Self {
-        if node_count <= 7 {
-            Self::WITH_LEADER
-        } else {
-            Self::LARGE_WITH_LEADER
-        }
-    }
 }
 
 /// Runs a short load, and then hits the idle cluster with every kind of outage in turn. `cluster` gets each of the `cases`,

@@ -25,7 +25,6 @@ impl Bound {
     }
 
     /// Returns a limit of `fast` at latencies of up to 10 ms, and of `slow` above that.
-    #[doc(hidden)]
     pub const fn fast_and_slow(fast: Duration, slow: Duration) -> Self {
         Self {
             fast,

@@ -36,7 +36,6 @@ pub use self::options::Options;
 
 /// Declares a test for each check that applies to a challenge. The arguments are a [`Challenge`], and the list of the
 /// [preconditions](preconditions::Precondition) that it meets. One of the tests fails if that list is wrong.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! claim_tests {
     ($challenge:expr $(, [$($precondition:ident),* $(,)?])? $(,)?) => {
