@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const LIBRARIES: [&str; 3] = ["cli", "dissemination", "raft"];
 
@@ -14,29 +14,60 @@ fn names_in(directory: &Path) -> BTreeSet<String> {
         .collect()
 }
 
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        return vec![path.to_owned()];
+    }
+    names_in(path)
+        .iter()
+        .flat_map(|name| files_below(&path.join(name)))
+        .collect()
+}
+
+fn read(file: &Path) -> String {
+    fs::read_to_string(file).unwrap()
+}
+
+/// Panics unless `directory` has all `required` entries, and no others than the `optional` ones.
+fn assert_entries(directory: &Path, required: &[&str], optional: &[&str]) {
+    let mut names = names_in(directory);
+    names.retain(|name| !optional.contains(&name.as_str()));
+    assert_eq!(Vec::from_iter(names), required, "{directory:?}");
+}
+
 /// Panics unless the challenge in `folder` has the common layout.
 pub fn assert_layout(folder: &Path) {
-    let read = |file| fs::read_to_string(folder.join(file)).unwrap();
-    let expected = [
-        "hardened",
-        "lib.rs",
-        "main.rs",
-        "programs",
-        "simple.rs",
-        "strategy.rs",
-    ];
-    assert!(
-        read("src/main.rs").contains(r#"default_value = "hardened""#),
-        "{folder:?} must run the hardened solution by default"
+    assert_entries(
+        folder,
+        &[
+            "Cargo.toml",
+            "DESIGN.md",
+            "README.md",
+            "pictures",
+            "src",
+            "tests",
+        ],
+        // A new challenge has no `lesson.toml` until its lesson has pictures.
+        &[
+            "FAILOVER.md",
+            "RAFT.md",
+            "SHARDING.md",
+            "examples",
+            "lesson.toml",
+        ],
     );
-    assert!(
-        read("src/main.rs").contains("challenge_cli::parse"),
-        "{folder:?} must warn about options that have no effect"
+    assert_entries(
+        &folder.join("src"),
+        &[
+            "hardened",
+            "lib.rs",
+            "main.rs",
+            "programs",
+            "simple.rs",
+            "strategy.rs",
+        ],
+        &["watched.rs"],
     );
-    let mut names = names_in(&folder.join("src"));
-    names.remove("watched.rs");
-    assert_eq!(Vec::from_iter(names), expected, "{folder:?}");
-
     for name in names_in(&folder.join("src/programs")) {
         let is_program = name.ends_with(".rs") && name != "mod.rs";
         assert!(
@@ -45,34 +76,58 @@ pub fn assert_layout(folder: &Path) {
         );
     }
 
-    let lesson = read("README.md");
+    let main = read(&folder.join("src/main.rs"));
+    assert!(
+        main.contains(r#"default_value = "hardened""#),
+        "{folder:?} must run the hardened solution by default"
+    );
+    assert!(
+        main.contains("challenge_cli::parse"),
+        "{folder:?} must warn about options that have no effect"
+    );
+    assert!(
+        !read(&folder.join("src/lib.rs")).contains("pub mod "),
+        "{folder:?}: lib.rs must keep its modules private, and export what callers need"
+    );
+    assert_one_strategy_enum(&folder.join("src"));
+
+    let lesson = read(&folder.join("README.md"));
     let opening = lesson.split("\n## ").next().unwrap();
     assert!(
         opening.contains("(src/simple.rs)"),
         "{folder:?}: the lesson's opening must link to simple.rs"
     );
-    assert_only_live_code(&folder.join("src"));
 }
 
-/// Panics if a file defines or uses deprecated code. It may re-export such code, which keeps a released path working.
-fn assert_only_live_code(path: &Path) {
-    if path.is_dir() {
-        for name in names_in(path) {
-            assert_only_live_code(&path.join(name));
-        }
-        return;
-    }
-    let source = fs::read_to_string(path).unwrap();
-    for statement in source.split(';') {
-        let is_reexport = statement
-            .lines()
-            .any(|line| line.starts_with("pub use ") && line.contains("compat::"));
-        let is_old = ["#[deprecated", "compat::", "steps::"]
-            .iter()
-            .any(|marker| statement.contains(marker));
+/// Panics unless the strategies are listed only in `strategy.rs`, in an enum with one constructor.
+fn assert_one_strategy_enum(src: &Path) {
+    let path = src.join("strategy.rs");
+    let source = read(&path);
+    let public_items: Vec<&str> = source
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("pub "))
+        .filter_map(|item| item.split(['(', '<', '{']).next())
+        .map(str::trim)
+        .collect();
+    assert_eq!(public_items, ["enum Strategy", "fn node"], "{path:?}");
+    assert!(
+        source.contains("    Hardened,\n}"),
+        "{path:?}: the last variant must be `Hardened`"
+    );
+    assert!(
+        !source.contains("value(name"),
+        "{path:?}: each variant must be named like its value of --strategy"
+    );
+    assert!(
+        read(&src.join("lib.rs")).contains("pub use strategy::Strategy;"),
+        "{src:?}: lib.rs must export `Strategy`"
+    );
+
+    // Other enums of option values belong to the binary.
+    for file in files_below(src) {
         assert!(
-            !is_old || is_reexport,
-            "{path:?}: this belongs in compat/:{statement}"
+            file == path || file == src.join("main.rs") || !read(&file).contains("ValueEnum"),
+            "{file:?}: only strategy.rs may list strategies"
         );
     }
 }
@@ -83,7 +138,7 @@ fn every_challenge_has_the_same_layout() {
     for name in names_in(&challenges) {
         let folder = challenges.join(&name);
         if LIBRARIES.contains(&name.as_str()) {
-            assert_only_live_code(&folder.join("src"));
+            assert_entries(&folder, &["Cargo.toml", "src"], &["README.md", "tests"]);
         } else if folder.is_dir() {
             assert_layout(&folder);
         }

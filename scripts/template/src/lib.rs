@@ -1,7 +1,7 @@
 //! Challenge: @NAME@.
 //!
-//! Read `simple.rs`, the one-file solution. [`Strategy`] creates a node of it, of a step in `programs/`, or of the
-//! solution in `hardened/`.
+//! Read `simple.rs`, the one-file solution, to which the steps in `programs/` lead. The hardened solution is in
+//! `hardened/`. [`Strategy`] creates a node of any of them.
 
 mod hardened;
 mod programs;

@@ -1,4 +1,4 @@
-//! The values of `--strategy`.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
