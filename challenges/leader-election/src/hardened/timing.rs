@@ -15,7 +15,7 @@ pub struct Timing {
     /// valid once a majority has acknowledged that renewal.
     pub lease: Duration,
     /// How long a promise lasts, measured on the voter's clock. A voter that receives a renewal promises not to vote
-    /// for another node. The promise is 1% ([`CLOCK_RATE_ERROR`]) longer than the lease.
+    /// for another node. The promise is 1% (`CLOCK_RATE_ERROR`) longer than the lease.
     pub promise: Duration,
     /// The interval between renewals. A shorter interval costs more messages, and a longer one leaves less
     /// time for a round trip before the lease expires.
