@@ -8,31 +8,8 @@ use glomers::prelude::*;
 use tokio::time::sleep;
 
 use crate::hardened::message::Term;
+use crate::hardened::state::{election_state, report_election_state};
 use crate::simple;
-
-/// Reports this node's role, term and current leader.
-pub(crate) fn report_election_state(
-    cx: &Context,
-    leader: Option<(NodeId, Term)>,
-    term: Term,
-    is_electing: bool,
-) {
-    cx.show(|| election_state(cx, leader, term, is_electing));
-}
-
-fn election_state(
-    cx: &Context,
-    leader: Option<(NodeId, Term)>,
-    term: Term,
-    is_electing: bool,
-) -> Value {
-    let role = match &leader {
-        _ if is_electing => "candidate",
-        Some((leader, _)) if **leader == *cx.id() => "leader",
-        _ => "follower",
-    };
-    json!({ "role": role, "term": term, "leader": leader.map(|(leader, _)| leader) })
-}
 
 /// Returns a node that behaves like `node`, and reports the leader that `leader_of` returns.
 pub(crate) fn watched_step<N: Node>(

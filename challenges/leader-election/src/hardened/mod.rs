@@ -10,6 +10,7 @@
 pub(crate) mod clock;
 mod elector;
 pub(crate) mod message;
+pub(crate) mod state;
 mod timing;
 
 use std::cell::{Cell, RefCell};
@@ -21,10 +22,10 @@ use tokio::sync::Notify;
 
 pub use timing::Timing;
 
-use crate::watched::report_election_state;
 use clock::Clock;
 use elector::{Elector, Output};
 use message::{Envelope, Packet, Term};
+use state::report_election_state;
 
 /// When the write-ahead log exceeds this size, it is rewritten to hold only the latest term and vote. The log reaches
 /// this size after about a thousand elections.
