@@ -2,6 +2,7 @@
 //! generate the expected table.
 
 use std::fmt::Write;
+use std::path::Path;
 
 use expect_test::expect_file;
 
@@ -30,6 +31,17 @@ pub(crate) static ALL_SUITES: [&MutantSuite; 13] = [
     &crate::orders::SUITE,
 ];
 
+/// Returns the file that defines the mutants of a workload, relative to the README.
+fn source_file(workload: &str) -> String {
+    let module = workload.replace('-', "_");
+    let mutants = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/mutants");
+    if mutants.join(&module).is_dir() {
+        format!("{module}/mod.rs")
+    } else {
+        format!("{module}.rs")
+    }
+}
+
 /// Returns the rows of the table, one per mutant. A suite holds the mutants of one workload. The closure `last_column`
 /// takes a suite, and returns one cell for each of its mutants.
 fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) -> String {
@@ -40,8 +52,7 @@ fn table_rows(last_column: impl Fn(&'static MutantSuite) -> Vec<String> + Sync) 
     });
     for (suite, cells) in ALL_SUITES.iter().zip(last_cells) {
         let workload = suite.workload.name();
-        let file_stem = workload.replace('-', "_");
-        let mut first_cell = format!("[{workload}]({file_stem}.rs)");
+        let mut first_cell = format!("[{workload}]({})", source_file(workload));
         // `seeds_needed` says how many seeds had to be run before each mutant's flaw was exposed.
         let measurements = suite.seeds_needed().iter().zip(cells);
         for (mutant, (seed_count, last_cell)) in suite.mutants.iter().zip(measurements) {
