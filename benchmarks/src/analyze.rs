@@ -35,7 +35,7 @@ const MIB: f64 = (1 << 20) as f64;
 
 /// A history to generate and check.
 #[derive(Clone)]
-pub struct Job {
+pub(crate) struct Job {
     /// The name of a `HistoryKind`, such as `kafka`.
     kind: String,
     operations: usize,
@@ -72,7 +72,7 @@ impl Job {
     /// # Errors
     ///
     /// Returns an error if the checkers return an unexpected verdict, or if the memory use cannot be read.
-    pub fn run(&self) -> Result<String> {
+    pub(crate) fn run(&self) -> Result<String> {
         let kind = HistoryKind::from_name(&self.kind).context("there is no such history")?;
         let history = kind.generate(self.operations);
         let workload = kind.workload();
@@ -154,7 +154,7 @@ fn count_scalars(value: &Value) -> u64 {
 /// # Errors
 ///
 /// Returns an error if a name is unknown, or a child process fails.
-pub fn measure(
+pub(crate) fn measure(
     table: &mut Table,
     names: &[String],
     sizes: &[usize],

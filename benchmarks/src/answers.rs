@@ -28,7 +28,7 @@ struct Timing {
 /// # Errors
 ///
 /// Returns an error if Go is not installed, if `eddy` has not been built, or if a test has an unexpected result.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let node = nodes::build_go("plain")?;
     for challenge in ["5c", "6c"] {
         let mut passes = Vec::new();

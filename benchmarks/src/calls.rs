@@ -23,7 +23,7 @@ const CALLS_PER_ROUND: u64 = 200_000;
 /// # Errors
 ///
 /// Returns an error if a node stops early or a call fails.
-pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     let concurrencies = [1, 100];
     let mut rates = concurrencies.map(|_| Vec::new());
     for _ in 0..rounds {

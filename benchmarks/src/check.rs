@@ -124,7 +124,7 @@ const ROWS: [Row; 14] = [
 /// # Errors
 ///
 /// Returns an error if the `judges` program is missing, or if Eddy times out or gives a wrong verdict.
-pub fn measure(rounds: u32) -> Result<()> {
+pub(crate) fn measure(rounds: u32) -> Result<()> {
     println!(
         "{:<58} {:>18}  peers",
         "seconds / MiB (? = timeout or wrong verdict)", "eddy"

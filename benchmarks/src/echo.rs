@@ -32,7 +32,7 @@ struct EchoNode {
 /// # Errors
 ///
 /// Returns an error if a node's executable is missing, or if a node sends a wrong reply.
-pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<()> {
     let new_node = |name, path, must_keep_order| EchoNode {
         name,
         path,

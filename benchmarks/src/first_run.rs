@@ -30,7 +30,7 @@ const VARIABLES_TO_UNSET: [&str; 6] = [
 /// # Errors
 ///
 /// Returns an error if the project directory is not a Git checkout, or if a command fails.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let mut build_secs = Vec::new();
     let mut first_run_secs = Vec::new();
     for _ in 0..rounds {

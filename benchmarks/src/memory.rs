@@ -36,7 +36,7 @@ const OPERATIONS: f64 = 200.0;
 
 /// A memory metric. Each metric is measured in its own process, so that other benchmarks do not affect the result.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum IsolatedMetric {
+pub(crate) enum IsolatedMetric {
     /// Bytes per pending call.
     PendingCalls,
     /// The peak memory of a simulation, in MiB. The simulation runs until the nodes have sent a given number of
@@ -65,7 +65,7 @@ impl IsolatedMetric {
 
     /// Measures the metric in this process. `message_count` is the number of messages to simulate, and matters only for
     /// `SimulationPeak`.
-    pub fn measure(self, message_count: u64) -> Result<f64> {
+    pub(crate) fn measure(self, message_count: u64) -> Result<f64> {
         match self {
             IsolatedMetric::PendingCalls => bytes_per_pending_call(),
             IsolatedMetric::SimulationPeak => simulation_peak_mib(message_count),
@@ -98,7 +98,7 @@ impl IsolatedMetric {
 /// # Errors
 ///
 /// Returns an error if a child process fails, or `/proc/self/status` cannot be read.
-pub fn measure(table: &mut Table, message_count: u64) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, message_count: u64) -> Result<()> {
     if !cfg!(target_os = "linux") {
         println!("memory: skipped, because it needs /proc on Linux");
         return Ok(());
@@ -121,7 +121,7 @@ pub fn measure(table: &mut Table, message_count: u64) -> Result<()> {
 }
 
 /// Returns the value of a field of `/proc/self/status`, such as `VmRSS`, in bytes.
-pub fn proc_status_bytes(field: &str) -> Result<u64> {
+pub(crate) fn proc_status_bytes(field: &str) -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
         .context("reading /proc/self/status, which needs Linux")?;
     let kib: u64 = status

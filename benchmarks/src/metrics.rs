@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// The target for a metric. It applies to the median of the metric's samples.
 #[derive(Clone, Copy)]
-pub enum Target {
+pub(crate) enum Target {
     /// No target.
     None,
     /// The median must be at least this value.
@@ -15,14 +15,14 @@ pub enum Target {
 
 /// The results table. It prints each row as soon as the row is added, and remembers the targets that were missed.
 #[derive(Default)]
-pub struct Table {
+pub(crate) struct Table {
     is_header_printed: bool,
     misses: Vec<String>,
 }
 
 impl Table {
     /// Prints a row that shows the median, minimum and maximum of `samples`, followed by `target`.
-    pub fn add_row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
+    pub(crate) fn add_row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
         if !std::mem::replace(&mut self.is_header_printed, true) {
             println!(
                 "{:<58} {:>12} {:>12} {:>12}  {:<11} target",
@@ -70,12 +70,12 @@ impl Table {
     }
 
     /// Records a missed target. `description` names the measurement and its value.
-    pub fn add_miss(&mut self, description: String) {
+    pub(crate) fn add_miss(&mut self, description: String) {
         self.misses.push(description);
     }
 
     /// Lists the missed targets, if there are any.
-    pub fn print_misses(&self) {
+    pub(crate) fn print_misses(&self) {
         if !self.misses.is_empty() {
             println!("\nMissed targets:\n  {}", self.misses.join("\n  "));
         }
@@ -87,19 +87,19 @@ impl Table {
 /// # Panics
 ///
 /// Panics if there are no samples.
-pub fn median(samples: &[f64]) -> f64 {
+pub(crate) fn median(samples: &[f64]) -> f64 {
     let mut sorted = samples.to_vec();
     sorted.sort_by(f64::total_cmp);
     sorted[sorted.len() / 2]
 }
 
 /// Returns the number of events per second, given that `count` events occurred in `time`.
-pub fn per_second(count: u64, time: Duration) -> f64 {
+pub(crate) fn per_second(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64()
 }
 
 /// Converts a duration to fractional milliseconds.
-pub fn milliseconds(time: Duration) -> f64 {
+pub(crate) fn milliseconds(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
@@ -107,7 +107,7 @@ pub fn milliseconds(time: Duration) -> f64 {
 ///
 /// Other load on the machine has little effect on CPU time. For single-threaded work, CPU time is therefore a good
 /// estimate of the elapsed time on an idle machine.
-pub fn cpu_time() -> Duration {
+pub(crate) fn cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Duration::try_from(time).expect("CPU time is not negative")
 }

@@ -10,14 +10,14 @@ use anyhow::{Context, Result};
 use crate::{executable_directory, run_command};
 
 /// Returns the path of a file in `nodes/`.
-pub fn source_path(file: &str) -> PathBuf {
+pub(crate) fn source_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("nodes")
         .join(file)
 }
 
 /// Builds a Go file or package in `nodes/`, and returns the path of the program.
-pub fn build_go(file: &str) -> Result<PathBuf> {
+pub(crate) fn build_go(file: &str) -> Result<PathBuf> {
     let node = executable_directory()?
         .join("go")
         .join(file)
@@ -34,7 +34,7 @@ pub fn build_go(file: &str) -> Result<PathBuf> {
 
 /// Returns the path of the Python interpreter's binary. The `python3` on the `PATH` may be only a wrapper script, which
 /// can take longer to start than a simulated test takes to run.
-pub fn find_python() -> Result<PathBuf> {
+pub(crate) fn find_python() -> Result<PathBuf> {
     let path = run_command(
         Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]),
     )
@@ -44,7 +44,7 @@ pub fn find_python() -> Result<PathBuf> {
 
 /// Builds `solution` as it was at `commit`, and returns the path of the program. Returns `None` if Git is not installed
 /// or the commit is unavailable, for example in a source archive or a shallow clone.
-pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
+pub(crate) fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> {
     let git = || {
         let mut git = Command::new("git");
         git.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));

@@ -19,7 +19,7 @@ use crate::program_path;
 /// # Errors
 ///
 /// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
-pub fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
     for (name, strategy) in [("tree", Strategy::Tree), ("hardened", Strategy::Hardened)] {
         let mut percent_differences = Vec::new();
         for seed in 0..u64::from(seed_count) {

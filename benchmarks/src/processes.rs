@@ -38,7 +38,7 @@ const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 /// # Errors
 ///
 /// Returns an error if a program is missing or a run fails.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     // Each array holds the rates without a message log at index 0, and the rates with a message log at index 1.
     let mut echo_rates = [Vec::new(), Vec::new()];
     let mut flood_rates = [Vec::new(), Vec::new()];

@@ -35,7 +35,7 @@ const KEYS: u64 = 100;
 /// # Errors
 ///
 /// Returns an error if a name is unknown, a program is missing, or a run fails.
-pub fn measure(names: &[String], client_counts: &[usize], run_count: u32) -> Result<()> {
+pub(crate) fn measure(names: &[String], client_counts: &[usize], run_count: u32) -> Result<()> {
     let programs: [(&str, usize, AnyWorkload); 2] = [
         ("lin-kv", 5, Arc::new(MainPhaseOnly(Arc::new(LinKv)))),
         ("kafka", 3, Arc::new(MainPhaseOnly(Arc::new(Kafka)))),

@@ -49,7 +49,7 @@ struct Run {
 /// # Errors
 ///
 /// Returns an error if Go or Python is not installed, if `eddy` has not been built, or if a test run fails.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let go = nodes::build_go("broadcast.go")?;
     let python = nodes::find_python()?;
     let script = nodes::source_path("broadcast.py");

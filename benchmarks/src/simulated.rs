@@ -31,7 +31,7 @@ const MAX_COST_RATIO: f64 = 1.3;
 /// # Errors
 ///
 /// Returns an error if a run fails or is not valid.
-pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let mut message_rates = Vec::new();
     let mut cpu_times = Vec::new();
     let mut speedups = Vec::new();

@@ -36,6 +36,6 @@ pub mod pictures;
 mod request;
 mod response;
 
-pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
+pub use own::Conversation;
 pub use request::RunRequest;
-pub use response::{AnomalyExplanation, Event, Metric, RunResponse, respond};
+pub use response::{AnomalyExplanation, RunResponse, respond};

@@ -19,7 +19,7 @@ pub(crate) enum Network {
 impl Network {
     /// Configures `schedule` to use this network model. Fails if the model is `Maelstrom` and the schedule has a
     /// command that acts on messages in flight, because only `Independent` supports such commands.
-    pub fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
+    pub(crate) fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
         match self {
             Network::Maelstrom => schedule
                 .on_maelstrom_network()

@@ -103,7 +103,7 @@ pub(crate) struct ResolvedRequest {
 
 impl ResolvedRequest {
     /// Sets `reduction` by parsing `token`, the string that the shrinker prints to identify a minimized run.
-    pub fn with_shrink_token(self, token: Option<&str>) -> Result<ResolvedRequest, String> {
+    pub(crate) fn with_shrink_token(self, token: Option<&str>) -> Result<ResolvedRequest, String> {
         let reduction = token.map(str::parse).transpose();
         Ok(ResolvedRequest {
             reduction: reduction.map_err(|problem| format!("shrunk: {problem}"))?,

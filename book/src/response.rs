@@ -29,13 +29,13 @@ const FAULT_INTERVAL: Duration = secs(10);
 #[derive(Debug, Serialize)]
 pub struct RunResponse {
     /// The name of the challenge.
-    pub challenge: String,
+    challenge: String,
     /// The name of the lesson step, which selects the node implementation.
-    pub step: String,
+    step: String,
     /// The seed of the run.
-    pub seed: u64,
+    seed: u64,
     /// The cluster size, client load, latency and duration of the run.
-    pub setting: Setting,
+    setting: Setting,
     /// `valid`, `invalid` or `unknown`.
     pub verdict: &'static str,
     /// A short text that says why the run was aborted, or why its verdict is not `valid`. It is `None` if there is
@@ -45,7 +45,7 @@ pub struct RunResponse {
     /// anomaly, or if the run recorded too little data for such an account.
     pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
-    pub figures: Vec<Metric>,
+    figures: Vec<Metric>,
     /// The recording of the run, in the format of Eddy's web player. The message bodies are stored separately, in
     /// `bodies`. This field is `null` if the request has the `brief` flag.
     pub run: Json,
@@ -61,16 +61,16 @@ pub struct AnomalyExplanation {
     /// A summary of the anomaly and its cause.
     pub headline: String,
     /// The events that led to the anomaly, in chronological order.
-    pub events: Vec<Event>,
+    events: Vec<Event>,
     /// An SVG diagram of the events, laid out for wide screens. It has no style sheet.
-    pub wide: String,
+    wide: String,
     /// The same diagram, laid out for narrow screens such as phones.
-    pub narrow: String,
+    narrow: String,
 }
 
 /// An event in the explanation of an anomaly.
 #[derive(Debug, Serialize)]
-pub struct Event {
+pub(crate) struct Event {
     /// The time since the history began, in microseconds.
     pub time: u64,
     /// A one-sentence description.
@@ -79,7 +79,7 @@ pub struct Event {
 
 /// A metric of a run.
 #[derive(Debug, Serialize)]
-pub struct Metric {
+pub(crate) struct Metric {
     /// The metric's name, such as `messages-per-op` or `stable-latency-median-ms`. If the metric has a unit, the name
     /// ends with that unit.
     pub name: String,

@@ -10,15 +10,15 @@ use crate::check::Verdict;
 use crate::results::{RunResult, SuiteResult};
 
 /// The exit code for bad arguments.
-pub const EXIT_USAGE: u8 = 254;
+pub(crate) const EXIT_USAGE: u8 = 254;
 
 /// The exit code for an aborted run. A run aborts if a node crashes or does not start, if the user interrupts the run,
 /// or if Eddy itself fails.
-pub const EXIT_CRASH: u8 = 255;
+pub(crate) const EXIT_CRASH: u8 = 255;
 
 /// An error in the command-line arguments.
 #[derive(Debug)]
-pub struct UsageError(String);
+pub(crate) struct UsageError(String);
 
 impl fmt::Display for UsageError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -29,7 +29,7 @@ impl fmt::Display for UsageError {
 impl std::error::Error for UsageError {}
 
 /// Returns a usage error, which makes the command exit with [`EXIT_USAGE`].
-pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
+pub(crate) fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
     UsageError(format!("{problem:#}")).into()
 }
 
@@ -37,7 +37,7 @@ pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
 ///
 /// The code is [`EXIT_CRASH`] if any suite did not finish. Otherwise it is 0 if all suites passed, and 1 if any
 /// failed, is inconclusive or was skipped. A suite that failed only because the machine was overloaded counts as passed.
-pub fn exit_code(results: &[SuiteResult]) -> u8 {
+pub(crate) fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
     } else if results
@@ -54,7 +54,7 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
 ///
 /// Unlike in [`exit_code`], a node's crash gives [`EXIT_CRASH`], as in Maelstrom. A group such as `kafka` includes
 /// suites that Maelstrom cannot run, so a skipped suite is ignored unless all suites were skipped.
-pub fn suite_exit_code(results: &[SuiteResult]) -> u8 {
+pub(crate) fn suite_exit_code(results: &[SuiteResult]) -> u8 {
     let executed: Vec<SuiteResult> = results
         .iter()
         .filter(|result| result.skip_reason.is_none())
@@ -74,7 +74,7 @@ pub fn suite_exit_code(results: &[SuiteResult]) -> u8 {
 ///
 /// The code is normally Maelstrom's exit code for the worst verdict among the runs. If a run aborted and no run was
 /// invalid, the code is [`EXIT_CRASH`] instead.
-pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
+pub(crate) fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
     let worst_verdict = runs
         .iter()

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-pub use eddy_harness::tools::screen::{LINE_WIDTH, line_width};
+pub(crate) use eddy_harness::tools::screen::{LINE_WIDTH, line_width};
 use eddy_harness::tools::screen::{Stream, wrap};
 use maud::{Markup, Render, html};
 
@@ -13,7 +13,7 @@ const NOTE_INDENT: &str = "    ";
 const GAP: usize = 2;
 
 /// A table with a header row. The text in a cell may have several lines.
-pub struct Table<Cell = String> {
+pub(crate) struct Table<Cell = String> {
     header: Vec<String>,
     rows: Vec<Vec<Cell>>,
     /// The columns that hold numbers, which are right-aligned.
@@ -28,7 +28,7 @@ pub struct Table<Cell = String> {
 
 impl<Cell> Table<Cell> {
     /// Creates a table without rows.
-    pub fn new(header: impl IntoIterator<Item = impl Into<String>>) -> Table<Cell> {
+    pub(crate) fn new(header: impl IntoIterator<Item = impl Into<String>>) -> Table<Cell> {
         Table {
             header: header.into_iter().map(Into::into).collect(),
             rows: Vec::new(),
@@ -40,7 +40,7 @@ impl<Cell> Table<Cell> {
     }
 
     /// Declares which columns hold numbers. These columns are right-aligned.
-    pub fn with_numeric_columns(self, numeric_columns: Range<usize>) -> Table<Cell> {
+    pub(crate) fn with_numeric_columns(self, numeric_columns: Range<usize>) -> Table<Cell> {
         Table {
             numeric_columns,
             ..self
@@ -48,14 +48,14 @@ impl<Cell> Table<Cell> {
     }
 
     /// Adds a row.
-    pub fn push(&mut self, cells: impl IntoIterator<Item = Cell>) {
+    pub(crate) fn push(&mut self, cells: impl IntoIterator<Item = Cell>) {
         self.rows.push(cells.into_iter().collect());
     }
 }
 
 impl<Cell: Render> Table<Cell> {
     /// Returns the table as HTML. The first cell of each row becomes a row header (`<th>`).
-    pub fn to_html(&self) -> Markup {
+    pub(crate) fn to_html(&self) -> Markup {
         // The CSS class `n` stands for "number". The style sheet right-aligns cells of this class.
         let class = |column: usize| self.numeric_columns.contains(&column).then_some("n");
         html! {
@@ -73,12 +73,12 @@ impl<Cell: Render> Table<Cell> {
 
 impl Table {
     /// Sets the minimum width of each column, so that consecutive tables line up.
-    pub fn with_widths(self, min_widths: Vec<usize>) -> Table {
+    pub(crate) fn with_widths(self, min_widths: Vec<usize>) -> Table {
         Table { min_widths, ..self }
     }
 
     /// Sets a title above each column of the text. Adjacent columns with the same title share it.
-    pub fn with_titles(self, titles: impl IntoIterator<Item = String>) -> Table {
+    pub(crate) fn with_titles(self, titles: impl IntoIterator<Item = String>) -> Table {
         Table {
             titles: titles.into_iter().collect(),
             ..self
@@ -86,22 +86,22 @@ impl Table {
     }
 
     /// Separates the columns of the text by only one space.
-    pub fn tight(self) -> Table {
+    pub(crate) fn tight(self) -> Table {
         Table { gap: 1, ..self }
     }
 
     /// Adds an indented, word-wrapped note below the last row. Notes are meant for plain-text output.
-    pub fn push_note(&mut self, text: &str) {
+    pub(crate) fn push_note(&mut self, text: &str) {
         self.push([wrap_text(text, NOTE_INDENT)]);
     }
 
     /// Adds a note, such as a command or a path, below the last row. The note stays on one line for easy copying.
-    pub fn push_unwrapped_note(&mut self, text: &str) {
+    pub(crate) fn push_unwrapped_note(&mut self, text: &str) {
         self.push([format!("{NOTE_INDENT}{text}")]);
     }
 
     /// Returns the width of the plain-text output in characters, ignoring notes.
-    pub fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         let rows = self.header_and_rows().filter(|row| row.len() > 1);
         self.align(&split_lines(rows))
             .lines()
@@ -115,7 +115,7 @@ impl Table {
     }
 
     /// Returns the table as text, with a trailing newline.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let mut header = self.header.clone();
         // The names of the columns are usually wider than their values.
         if Stream::Stdout
@@ -169,7 +169,7 @@ impl Table {
     }
 
     /// Returns the table as Markdown.
-    pub fn to_markdown(&self) -> String {
+    pub(crate) fn to_markdown(&self) -> String {
         let format_row = |row: &Vec<String>| {
             let cells: Vec<String> = row.iter().map(|cell| escape_markdown(cell)).collect();
             format!("| {} |\n", cells.join(" | "))
@@ -188,7 +188,7 @@ impl Table {
     }
 
     /// Returns the table as CSV.
-    pub fn to_csv(&self) -> String {
+    pub(crate) fn to_csv(&self) -> String {
         let format_row = |row: &Vec<String>| {
             let fields: Vec<String> = row.iter().map(|cell| escape_csv(cell)).collect();
             fields.join(",") + "\r\n"
@@ -212,7 +212,7 @@ fn split_lines<'a>(rows: impl Iterator<Item = &'a Vec<String>>) -> Vec<Vec<Strin
 }
 
 /// Formats `lines` as text with aligned columns. Each line is a list of cells, and the lists may differ in length.
-pub fn align_columns(lines: &[Vec<String>]) -> String {
+pub(crate) fn align_columns(lines: &[Vec<String>]) -> String {
     Table::new([""; 0]).align(lines)
 }
 
@@ -233,7 +233,7 @@ fn column_widths(lines: &[Vec<String>], min_widths: &[usize]) -> Vec<usize> {
 }
 
 /// Wraps text at [`line_width`] and prefixes each line with `indent`. Commands and paths are not split.
-pub fn wrap_text(text: &str, indent: &str) -> String {
+pub(crate) fn wrap_text(text: &str, indent: &str) -> String {
     textwrap::indent(
         &wrap(text, line_width().saturating_sub(indent.len())),
         indent,

@@ -67,30 +67,30 @@ impl Artifacts {
 }
 
 /// Returns the path of the `eddy` program.
-pub fn eddy() -> &'static Path {
+pub(crate) fn eddy() -> &'static Path {
     &ARTIFACTS.eddy
 }
 
 /// Compiles a `src/lib.rs` of the starter. The starter's library is called `node`, and a module of that name stands in
 /// for it.
-pub fn compile_in_starter(name: &str, library: &str) -> PathBuf {
+pub(crate) fn compile_in_starter(name: &str, library: &str) -> PathBuf {
     let main = include_str!("../../maelstrom/starters/rust/src/main.rs");
     compile(name, &format!("mod node {{\n{library}}}\n{main}"))
 }
 
 /// Compiles a `main.rs`, and returns the program's path. Each test must use its own `name`.
-pub fn compile(name: &str, text: &str) -> PathBuf {
+pub(crate) fn compile(name: &str, text: &str) -> PathBuf {
     rustc(name, text, "node", &NODE_DEPENDENCIES, &[])
 }
 
 /// A compiled one-file runtime, which takes the place of `glomers`.
-pub struct Runtime {
+pub(crate) struct Runtime {
     extern_argument: String,
 }
 
 impl Runtime {
     /// Compiles a `src/lib.rs`. Each test must use its own `name`.
-    pub fn compile(name: &str, text: &str) -> Runtime {
+    pub(crate) fn compile(name: &str, text: &str) -> Runtime {
         let options = ["--crate-type=lib", "--crate-name=glomers"];
         let file = rustc(
             name,
@@ -105,7 +105,7 @@ impl Runtime {
     }
 
     /// Compiles a program of the runtime's package, and returns its path.
-    pub fn compile_node(&self, name: &str, text: &str) -> PathBuf {
+    pub(crate) fn compile_node(&self, name: &str, text: &str) -> PathBuf {
         rustc(
             name,
             text,
@@ -116,7 +116,7 @@ impl Runtime {
     }
 
     /// Type-checks a library that depends on the runtime and serde.
-    pub fn check_library(&self, name: &str, text: &str) {
+    pub(crate) fn check_library(&self, name: &str, text: &str) {
         let options = [&self.extern_argument, "--crate-type=lib", "--emit=metadata"];
         rustc(name, text, "libnode.rmeta", &["serde"], &options);
     }

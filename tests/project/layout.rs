@@ -36,7 +36,7 @@ fn assert_entries(directory: &Path, required: &[&str], optional: &[&str]) {
 }
 
 /// Panics unless the challenge in `folder` has the common layout.
-pub fn assert_layout(folder: &Path) {
+pub(crate) fn assert_layout(folder: &Path) {
     assert_entries(
         folder,
         &[

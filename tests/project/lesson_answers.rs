@@ -43,7 +43,7 @@ const VARIATIONS: [Variation; 2] = [
     },
 ];
 
-pub fn claims() -> Vec<Claim> {
+pub(crate) fn claims() -> Vec<Claim> {
     let pages = all_pages();
     let claim = |variation: &Variation| {
         let mut steps = pages.iter().flatten();

@@ -20,10 +20,10 @@ use crate::lesson_steps::{Command, is_selected};
 use crate::{lesson_answers, lesson_exercises, lesson_rules};
 
 /// The distance between two first seeds. No command runs more seeds, so no two starts share a run.
-pub const SEED_SPACING: u64 = 100;
+pub(crate) const SEED_SPACING: u64 = 100;
 
 /// A statement that a command has a certain outcome on a certain program.
-pub struct Claim {
+pub(crate) struct Claim {
     /// The page, such as `lin-kv/RAFT.md`.
     pub page: String,
     /// The program, such as `2. Retry` or `without "a batch is retried"`.
@@ -37,7 +37,7 @@ pub struct Claim {
 
 /// The seeds with which a claim's command runs.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Seeds {
+pub(crate) enum Seeds {
     /// Those of the command, but only the first if it should pass.
     Few,
     /// Those of the command.
@@ -111,7 +111,7 @@ impl fmt::Display for Claim {
 }
 
 /// Checks each selected claim once for each of `starts`, on all cores, and panics if one holds too rarely.
-pub fn assert_all_hold(mut claims: Vec<Claim>, starts: &[Seeds]) {
+pub(crate) fn assert_all_hold(mut claims: Vec<Claim>, starts: &[Seeds]) {
     if !can_simulate() {
         return skipped("the lessons' commands need ptrace on Linux");
     }
@@ -175,7 +175,7 @@ fn measure(claim: &Claim, program: &Path, starts: &[Seeds]) -> Result<(), String
     Ok(())
 }
 
-pub fn all_claims() -> Vec<Claim> {
+pub(crate) fn all_claims() -> Vec<Claim> {
     let mut claims = lesson_commands::claims();
     claims.extend(lesson_rules::claims());
     claims.extend(lesson_exercises::claims());

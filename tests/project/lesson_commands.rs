@@ -36,7 +36,7 @@ const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
 
 /// What a lesson says that a command gives.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Outcome {
+pub(crate) enum Outcome {
     Solved,
     NotSolved,
     Inconclusive,
@@ -46,7 +46,7 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub fn of(command: &Command) -> Outcome {
+    pub(crate) fn of(command: &Command) -> Outcome {
         let Command { line, comment, .. } = command;
         match comment.split([',', ':']).next().unwrap() {
             "solved" | "no bug found" => Outcome::Solved,
@@ -60,7 +60,7 @@ impl Outcome {
     }
 
     /// Returns what a mistake gives in a command that a correct program passes.
-    pub fn of_mistake(command: &Command) -> Outcome {
+    pub(crate) fn of_mistake(command: &Command) -> Outcome {
         match Outcome::of(command) {
             Outcome::Solved => Outcome::NotSolved,
             Outcome::Valid | Outcome::Unknown => Outcome::Invalid,
@@ -68,7 +68,7 @@ impl Outcome {
         }
     }
 
-    pub fn is_failure(self) -> bool {
+    pub(crate) fn is_failure(self) -> bool {
         matches!(self, Outcome::NotSolved | Outcome::Invalid)
     }
 
@@ -135,14 +135,14 @@ fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
 }
 
 /// The output of an `eddy test` line with `--json`, and the directory in which it ran.
-pub struct Report {
+pub(crate) struct Report {
     json: Value,
     directory: TempDir,
 }
 
 impl Report {
     /// Runs `line` in a new directory that has `files`, and `program` as `target/debug/my-node`.
-    pub fn of(line: &str, program: &Path, files: &BTreeMap<String, String>) -> Report {
+    pub(crate) fn of(line: &str, program: &Path, files: &BTreeMap<String, String>) -> Report {
         // An earlier run would be a "previous build", and could make Eddy try more seeds.
         let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let build_directory = directory.path().join("target/debug");
@@ -170,19 +170,19 @@ impl Report {
         self.json["challenges"].as_array().unwrap()
     }
 
-    pub fn has(&self, outcome: Outcome) -> bool {
+    pub(crate) fn has(&self, outcome: Outcome) -> bool {
         self.challenges()
             .iter()
             .all(|challenge| outcome.holds(challenge))
     }
 
-    pub fn mentions(&self, text: &str) -> bool {
+    pub(crate) fn mentions(&self, text: &str) -> bool {
         self.json.to_string().contains(text)
     }
 
     /// Returns an error unless the run has the logs that the lesson quotes, and the command's comment says whether only
     /// Eddy sees its failure.
-    pub fn check_illustration(&self, command: &Command) -> Result<(), String> {
+    pub(crate) fn check_illustration(&self, command: &Command) -> Result<(), String> {
         for quote in command
             .quoted_logs
             .lines()
@@ -217,19 +217,19 @@ impl fmt::Display for Report {
 }
 
 /// Runs an `eddy test` line with `program` as `target/debug/my-node`, and returns the output of `--json`.
-pub fn assess(program: &Path, line: &str) -> Value {
+pub(crate) fn assess(program: &Path, line: &str) -> Value {
     Report::of(line, program, &BTreeMap::new()).json
 }
 
 /// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.
-pub fn can_simulate() -> bool {
+pub(crate) fn can_simulate() -> bool {
     let line = "eddy test 1 --bin target/debug/my-node --seeds 1";
     assess(Path::new("/usr/bin/true"), line)["bench"] == "simulated"
 }
 
 /// Returns how many seeds a command runs. Without `--seeds`, that depends on the test's size, as `maelstrom/docs/suites.md`
 /// says. For a group such as `3`, it is the count of the largest part.
-pub fn seed_count(line: &str) -> u64 {
+pub(crate) fn seed_count(line: &str) -> u64 {
     if let Some(count) = number_after("--seeds", line) {
         return count;
     }
@@ -257,7 +257,7 @@ fn number_after(option: &str, line: &str) -> Option<u64> {
 }
 
 /// Returns a command's line with another number of seeds.
-pub fn with_seeds(line: &str, count: u64) -> String {
+pub(crate) fn with_seeds(line: &str, count: u64) -> String {
     let count = count.to_string();
     let mut words: Vec<&str> = line.split_whitespace().collect();
     match words.iter().position(|word| *word == "--seeds") {
@@ -268,7 +268,7 @@ pub fn with_seeds(line: &str, count: u64) -> String {
 }
 
 /// Returns the claim in the comment of each step's command.
-pub fn claims() -> Vec<Claim> {
+pub(crate) fn claims() -> Vec<Claim> {
     let claim = |step: &Step, command: &Command| Claim {
         page: page_name(&step.page),
         subject: step.title.split_once(": ").unwrap().1.to_owned(),

@@ -102,7 +102,7 @@ fn exercises() -> Vec<Exercise> {
         .collect()
 }
 
-pub fn claims() -> Vec<Claim> {
+pub(crate) fn claims() -> Vec<Claim> {
     exercises().iter().flat_map(Exercise::claims).collect()
 }
 

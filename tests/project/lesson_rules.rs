@@ -15,7 +15,7 @@ use crate::lesson_steps::{Command, Step, files_in, follow_lesson, page_name};
 
 /// The contents of a `rules.toml`. The keys are the names of pages.
 #[derive(Default, Deserialize)]
-pub struct Rules {
+pub(crate) struct Rules {
     /// The wrong answers to each page's coding exercise, as edits of the right answer.
     #[serde(default)]
     pub exercise: BTreeMap<String, Vec<Rule>>,
@@ -24,7 +24,7 @@ pub struct Rules {
 }
 
 impl Rules {
-    pub fn of(challenge: &Path) -> Rules {
+    pub(crate) fn of(challenge: &Path) -> Rules {
         let file = challenge.join("tests/rules.toml");
         if !file.exists() {
             return Rules::default();
@@ -35,7 +35,7 @@ impl Rules {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Rule {
+pub(crate) struct Rule {
     name: String,
     /// Code that occurs once in the program. Its lines are not indented.
     correct: String,
@@ -49,7 +49,7 @@ pub struct Rule {
 
 impl Rule {
     /// Returns the claim that one of `commands` rejects `source` without this rule.
-    pub fn claim<'a>(
+    pub(crate) fn claim<'a>(
         &self,
         page: &str,
         source: &str,
@@ -91,7 +91,7 @@ fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
 }
 
 /// Returns the claims that each rule's command rejects the program without the rule, and accepts the one with it.
-pub fn claims() -> Vec<Claim> {
+pub(crate) fn claims() -> Vec<Claim> {
     let mut claims: Vec<Claim> = Vec::new();
     for (steps, rules) in pages() {
         let last = steps.last().unwrap();

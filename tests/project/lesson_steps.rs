@@ -15,7 +15,7 @@ const NOT_TYPED_ALONG: [&str; 1] = ["echo"];
 const SEQUEL: &str = "FAILOVER.md";
 
 /// A numbered section with code, or "The one-file solution" if the reader can type and test it.
-pub struct Step {
+pub(crate) struct Step {
     /// The challenge and the heading, such as `broadcast: 2. Retry` or `broadcast/FAILOVER.md: 1. Restarts`.
     pub title: String,
     pub page: PathBuf,
@@ -29,7 +29,7 @@ pub struct Step {
 
 /// A line such as `eddy test 3c --bin target/debug/my-node    # not solved`.
 #[derive(Clone)]
-pub struct Command {
+pub(crate) struct Command {
     pub line: String,
     pub comment: String,
     /// The reader's program at that point of the text.
@@ -42,7 +42,7 @@ pub struct Command {
 
 impl Command {
     /// Returns this command for another program, whose logs the lesson does not quote.
-    pub fn with_source(&self, source: String) -> Command {
+    pub(crate) fn with_source(&self, source: String) -> Command {
         Command {
             source,
             quoted_logs: String::new(),
@@ -53,7 +53,7 @@ impl Command {
 
 /// What the reader has typed.
 #[derive(Default)]
-pub struct Project {
+pub(crate) struct Project {
     pub program: Program,
     /// The files that were written with `cat > NAME <<'END'`.
     files: BTreeMap<String, String>,
@@ -62,7 +62,7 @@ pub struct Project {
 /// Returns the steps of each page of a challenge that has any. A page starts from an empty program, and the sequel
 /// counts as a part of `README.md`. Panics unless the numbered steps produce exactly the files of the steps in
 /// `src/programs`.
-pub fn follow_lesson(folder: &Path) -> Vec<Vec<Step>> {
+pub(crate) fn follow_lesson(folder: &Path) -> Vec<Vec<Step>> {
     let pages: Vec<Vec<Step>> = files_in(folder)
         .iter()
         .filter(|file| file.extension().is_some_and(|extension| extension == "md"))
@@ -89,7 +89,7 @@ pub fn follow_lesson(folder: &Path) -> Vec<Vec<Step>> {
 }
 
 /// Returns what the reader has typed after the last step of a page.
-pub fn project_after(page: &Path) -> Project {
+pub(crate) fn project_after(page: &Path) -> Project {
     let mut project = Project::default();
     if page.ends_with(SEQUEL) {
         follow_page(&page.with_file_name("README.md"), &mut project);
@@ -99,7 +99,7 @@ pub fn project_after(page: &Path) -> Project {
 }
 
 /// Returns the pages of all lessons that can be typed along.
-pub fn all_pages() -> Vec<Vec<Step>> {
+pub(crate) fn all_pages() -> Vec<Vec<Step>> {
     files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges"))
         .iter()
         .filter(|folder| folder.join("src/programs").is_dir())
@@ -109,12 +109,12 @@ pub fn all_pages() -> Vec<Vec<Step>> {
 }
 
 /// Returns a name such as `lin-kv/RAFT.md`.
-pub fn page_name(page: &Path) -> String {
+pub(crate) fn page_name(page: &Path) -> String {
     let challenges = Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges");
     page.strip_prefix(challenges).unwrap().display().to_string()
 }
 
-pub fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
+pub(crate) fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
     fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -122,7 +122,7 @@ pub fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
 }
 
 /// Returns whether to test a challenge's lesson. `LESSON` selects one, and a test fails if there is no such lesson.
-pub fn is_selected(challenge: impl AsRef<Path>) -> bool {
+pub(crate) fn is_selected(challenge: impl AsRef<Path>) -> bool {
     let Some(name) = env::var_os("LESSON") else {
         return true;
     };
@@ -137,7 +137,7 @@ pub fn is_selected(challenge: impl AsRef<Path>) -> bool {
 }
 
 /// Returns the files under a directory whose names start with `prefix`.
-pub fn program_files(directory: &Path, prefix: &str) -> Vec<PathBuf> {
+pub(crate) fn program_files(directory: &Path, prefix: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for path in files_in(directory) {
         if path.is_dir() {
@@ -217,7 +217,7 @@ fn last_quoted_file(section: &str) -> Option<String> {
 
 /// Deletes the items that a "Delete" sentence names, pastes the Rust blocks, applies the diffs, and
 /// writes the files. Returns the tests that state a result.
-pub fn follow_section(section: &str, project: &mut Project) -> Vec<Command> {
+pub(crate) fn follow_section(section: &str, project: &mut Project) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
     for part in parts(section) {
         let CodeBlock { info, content, .. } = match part {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use test_support::markdown::{Part, parts};
 
 /// Collects all Markdown files, except in directories with build results or installed programs.
-pub fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
+fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder of the project") {
         let path = entry.expect("an entry").path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();

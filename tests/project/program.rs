@@ -35,17 +35,17 @@ struct Hunk<'a> {
 
 /// The unindented text of each item.
 #[derive(Default)]
-pub struct Program(BTreeMap<Name, String>);
+pub(crate) struct Program(BTreeMap<Name, String>);
 
 impl Program {
-    pub fn parse(code: &str) -> Program {
+    pub(crate) fn parse(code: &str) -> Program {
         let mut program = Program::default();
         program.paste(code);
         program
     }
 
     /// Adds the items of formatted code. Each replaces the item of the same name.
-    pub fn paste(&mut self, code: &str) {
+    pub(crate) fn paste(&mut self, code: &str) {
         let indentation = |line: &str| line.len() - line.trim_start().len();
         let mut block = None;
         let mut item: Vec<&str> = Vec::new();
@@ -108,7 +108,7 @@ impl Program {
     /// Makes the changes of a `diff` block. A hunk that only adds lines has whole items, which are
     /// pasted. Any other hunk must name one item in its heading, and match one place in that item,
     /// whatever its indentation.
-    pub fn apply(&mut self, diff: &str) {
+    pub(crate) fn apply(&mut self, diff: &str) {
         for hunk in hunks(diff) {
             if hunk.old.is_empty() {
                 self.paste(&hunk.new.join("\n"));
@@ -143,7 +143,7 @@ impl Program {
     }
 
     /// Deletes the one item called `name`. An import is written out, as in `use std::ops::Range;`.
-    pub fn delete(&mut self, name: &str) {
+    pub(crate) fn delete(&mut self, name: &str) {
         let count = self.0.len();
         self.0.retain(|Name { declaration, .. }, _| {
             declaration != name && !declaration.ends_with(&format!(" {name}"))
@@ -152,13 +152,13 @@ impl Program {
     }
 
     /// Panics unless both programs have the same items.
-    pub fn assert_eq(&self, other: &Program, message: &str) {
+    pub(crate) fn assert_eq(&self, other: &Program, message: &str) {
         for name in self.0.keys().chain(other.0.keys()) {
             assert_eq!(self.0.get(name), other.0.get(name), "{message}: {name:?}");
         }
     }
 
-    pub fn source(&self) -> String {
+    pub(crate) fn source(&self) -> String {
         let mut blocks: BTreeMap<Option<&str>, String> = BTreeMap::new();
         for (name, text) in &self.0 {
             let items = blocks.entry(name.block.as_deref()).or_default();

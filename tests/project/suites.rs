@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 /// The challenges that Maelstrom can test.
-pub const MAELSTROM_WORKLOADS: [&str; 10] = [
+pub(crate) const MAELSTROM_WORKLOADS: [&str; 10] = [
     "echo",
     "unique-ids",
     "broadcast",
@@ -19,7 +19,7 @@ pub const MAELSTROM_WORKLOADS: [&str; 10] = [
 ];
 
 #[derive(Clone, Deserialize)]
-pub struct Suite {
+pub(crate) struct Suite {
     pub name: String,
     pub challenge: Option<String>,
     pub bin: String,
@@ -29,14 +29,14 @@ pub struct Suite {
     pub fly: BTreeMap<String, f64>,
 }
 
-pub fn suites() -> Vec<Suite> {
+pub(crate) fn suites() -> Vec<Suite> {
     let text = include_str!("../../maelstrom/suites.toml");
     let mut file: BTreeMap<String, Vec<Suite>> = toml::from_str(text).unwrap();
     file.remove("suite").unwrap()
 }
 
 /// Returns Fly.io's parts of a challenge. If there are none, returns the suites that Maelstrom can run.
-pub fn lesson_suites(challenge: &str) -> Vec<Suite> {
+pub(crate) fn lesson_suites(challenge: &str) -> Vec<Suite> {
     let mut suites = suites();
     suites.retain(|suite| suite.bin == challenge && runs_on_maelstrom(&suite.options));
     if suites.iter().any(|suite| suite.challenge.is_some()) {
@@ -46,7 +46,7 @@ pub fn lesson_suites(challenge: &str) -> Vec<Suite> {
 }
 
 /// Returns whether Maelstrom has the workload and the faults that `options` name.
-pub fn runs_on_maelstrom(options: &str) -> bool {
+pub(crate) fn runs_on_maelstrom(options: &str) -> bool {
     let words: Vec<&str> = options.split_whitespace().collect();
     words.windows(2).all(|pair| match pair {
         ["-w", workload] => MAELSTROM_WORKLOADS.contains(workload),

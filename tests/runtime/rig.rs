@@ -13,7 +13,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::JoinHandle;
 
 /// Runs a test on tokio's paused clock, which advances only when every task waits for it.
-pub fn in_virtual_time(test: impl AsyncFnOnce()) {
+pub(crate) fn in_virtual_time(test: impl AsyncFnOnce()) {
     let runtime = Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -24,12 +24,12 @@ pub fn in_virtual_time(test: impl AsyncFnOnce()) {
     runtime.block_on(test);
 }
 
-pub fn ms(n: u64) -> Duration {
+pub(crate) fn ms(n: u64) -> Duration {
     Duration::from_millis(n)
 }
 
 /// Node `n1` of three, with its output and its log.
-pub struct Rig {
+pub(crate) struct Rig {
     to_node: Option<UnboundedSender<Vec<u8>>>,
     from_node: UnboundedReceiver<String>,
     served: JoinHandle<anyhow::Result<()>>,
@@ -39,12 +39,12 @@ pub struct Rig {
 
 impl Rig {
     /// Starts a node without sending `init`.
-    pub fn new<M: IntoNode + 'static>(make: impl FnOnce(&Context) -> M + 'static) -> Self {
+    pub(crate) fn new<M: IntoNode + 'static>(make: impl FnOnce(&Context) -> M + 'static) -> Self {
         Self::with_seed(1, make)
     }
 
     /// Starts a node without sending `init`, with this seed.
-    pub fn with_seed<M: IntoNode + 'static>(
+    pub(crate) fn with_seed<M: IntoNode + 'static>(
         seed: u64,
         make: impl FnOnce(&Context) -> M + 'static,
     ) -> Self {
@@ -75,7 +75,7 @@ impl Rig {
     }
 
     /// Starts a node and sends `init`.
-    pub async fn started<M: IntoNode + 'static>(
+    pub(crate) async fn started<M: IntoNode + 'static>(
         make: impl FnOnce(&Context) -> M + 'static,
     ) -> Self {
         let mut rig = Self::new(make);
@@ -88,18 +88,18 @@ impl Rig {
     }
 
     /// Sends the node a message.
-    pub fn send(&self, src: &str, body: Value) {
+    pub(crate) fn send(&self, src: &str, body: Value) {
         self.line(json!({"src": src, "dest": "n1", "body": body}).to_string());
     }
 
     /// Sends the node a raw line.
-    pub fn line(&self, line: impl Into<Vec<u8>>) {
+    pub(crate) fn line(&self, line: impl Into<Vec<u8>>) {
         let to_node = self.to_node.as_ref().expect("the input is open");
         to_node.send(line.into()).expect("the node is running");
     }
 
     /// Returns the messages that the node sends within 1 ms, each in the form `dest body`.
-    pub async fn output(&mut self) -> Vec<String> {
+    pub(crate) async fn output(&mut self) -> Vec<String> {
         let lines = self.output_lines().await;
         let output = lines.iter().map(|line| {
             let message = line
@@ -117,44 +117,44 @@ impl Rig {
     }
 
     /// Returns the raw lines that the node sends within 1 ms.
-    pub async fn output_lines(&mut self) -> Vec<String> {
+    pub(crate) async fn output_lines(&mut self) -> Vec<String> {
         tokio::time::sleep(ms(1)).await;
         std::iter::from_fn(|| self.from_node.try_recv().ok()).collect()
     }
 
     /// Advances the clock, then returns the node's messages since the previous call.
-    pub async fn output_after(&mut self, time: Duration) -> Vec<String> {
+    pub(crate) async fn output_after(&mut self, time: Duration) -> Vec<String> {
         tokio::time::sleep(time).await;
         self.output().await
     }
 
     /// Returns and clears the node's log.
-    pub fn take_log(&self) -> Vec<String> {
+    pub(crate) fn take_log(&self) -> Vec<String> {
         self.log.take()
     }
 
     /// Ends the node's input.
-    pub fn close_input(&mut self) {
+    pub(crate) fn close_input(&mut self) {
         self.to_node = None;
     }
 
     /// Closes the receiving end of the node's output.
-    pub fn close_output(&mut self) {
+    pub(crate) fn close_output(&mut self) {
         self.from_node.close();
     }
 
     /// Kills the node.
-    pub fn kill(&self) {
+    pub(crate) fn kill(&self) {
         self.served.abort();
     }
 
     /// Returns whether the node has stopped.
-    pub fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         self.served.is_finished()
     }
 
     /// Waits for the node to stop and returns its result.
-    pub async fn outcome(self) -> anyhow::Result<()> {
+    pub(crate) async fn outcome(self) -> anyhow::Result<()> {
         self.served
             .await
             .expect("the node must not panic or be killed")
@@ -162,16 +162,16 @@ impl Rig {
 }
 
 /// Returns the `init` body for node `n1` of three.
-pub fn init() -> Value {
+pub(crate) fn init() -> Value {
     json!({"type": "init", "msg_id": 1, "node_id": "n1", "node_ids": ["n1", "n2", "n3"]})
 }
 
 /// A node whose behaviour each request determines.
-pub struct ScriptedNode;
+pub(crate) struct ScriptedNode;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Command {
+pub(crate) enum Command {
     Echo { echo: Value },
     Nap { ms: u64 },
     Panic { after_ms: u64 },
@@ -192,13 +192,13 @@ pub enum Command {
 /// A request within a request, as nodes send it to each other.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Nested {
+pub(crate) enum Nested {
     Double { number: u8 },
 }
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     EchoOk {
         echo: Value,
     },

@@ -8,7 +8,7 @@ use super::{CLIENTS, Request, Service};
 
 /// A correct counter that supports positive and negative deltas.
 #[derive(Default)]
-pub struct Counter {
+pub(super) struct Counter {
     sum: i64,
     final_read_count: usize,
 }
@@ -43,7 +43,7 @@ impl Service for Counter {
 
 /// A correct generator of unique IDs. The field is the number of IDs issued so far.
 #[derive(Default)]
-pub struct IdGenerator(u64);
+pub(super) struct IdGenerator(u64);
 
 impl Service for IdGenerator {
     fn next_request(&mut self, _: usize, _: &mut Rng) -> Request {

@@ -16,7 +16,7 @@ const POLL_LIMIT: usize = 100;
 const BACKLOG: usize = 4;
 
 /// The logs of all keys, and each client's position in them.
-pub struct Logs {
+pub(super) struct Logs {
     pool: KeyPool,
     /// The log of each key, indexed by offset. A key's messages are the numbers 1, 2, 3, and so on.
     logs: BTreeMap<u64, Vec<u64>>,
@@ -35,7 +35,7 @@ enum FinalPhase {
 
 impl Logs {
     /// Creates empty logs.
-    pub fn new() -> Logs {
+    pub(super) fn new() -> Logs {
         Logs {
             // The pool has 4 active keys at a time, and allows 1,024 writes per key.
             pool: KeyPool::new(4, 1024),

@@ -27,7 +27,7 @@ const CLIENTS: usize = 10;
 const ENTRY_INTERVAL: Duration = Duration::from_micros(50);
 
 /// A recipe for generating histories of one workload.
-pub struct HistoryKind {
+pub(crate) struct HistoryKind {
     /// The name that selects this kind of history on the command line.
     pub name: &'static str,
     /// A description of the operations, which is printed in the table of results.
@@ -43,7 +43,7 @@ pub struct HistoryKind {
 ///
 /// `Lists::new` and `registers::Registers::new` take a number that sets how often reads are stale. For example, 100
 /// means that one in 100 reads is stale. Zero means that there are no stale reads.
-pub const HISTORY_KINDS: [HistoryKind; 10] = [
+pub(crate) const HISTORY_KINDS: [HistoryKind; 10] = [
     HistoryKind {
         name: "broadcast",
         description: "broadcasts, and six reads that return every value",
@@ -118,17 +118,17 @@ pub const HISTORY_KINDS: [HistoryKind; 10] = [
 
 impl HistoryKind {
     /// Returns the kind of history that is called `name`, if there is one.
-    pub fn from_name(name: &str) -> Option<&'static HistoryKind> {
+    pub(crate) fn from_name(name: &str) -> Option<&'static HistoryKind> {
         HISTORY_KINDS.iter().find(|kind| kind.name == name)
     }
 
     /// Returns the workload whose checker applies to this kind of history.
-    pub fn workload(&self) -> AnyWorkload {
+    pub(crate) fn workload(&self) -> AnyWorkload {
         (self.workload)()
     }
 
     /// Generates a history with the given number of operations.
-    pub fn generate(&self, operation_count: usize) -> History {
+    pub(crate) fn generate(&self, operation_count: usize) -> History {
         record_history(&mut *(self.service)(operation_count), operation_count)
     }
 }

@@ -1,11 +1,11 @@
 //! A seeded random number generator, and a pool that supplies the keys for generated operations.
 
 /// The SplitMix64 pseudorandom number generator (Steele, Lea and Flood 2014).
-pub struct Rng(u64);
+pub(super) struct Rng(u64);
 
 impl Rng {
     /// Creates a generator.
-    pub fn new(seed: u64) -> Rng {
+    pub(super) fn new(seed: u64) -> Rng {
         Rng(seed)
     }
 
@@ -17,12 +17,12 @@ impl Rng {
     }
 
     /// Returns a random number below `bound`. The bias is negligible for the small bounds used here.
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
     /// Returns true with probability 1 / `n`.
-    pub fn one_in(&mut self, n: u64) -> bool {
+    pub(super) fn one_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }
 
@@ -37,7 +37,7 @@ impl Rng {
 ///
 /// Sampling is skewed in the same way as in the test harness's workloads. The first slot is chosen with probability
 /// 1/2, the second with probability 1/4, and so on.
-pub struct KeyPool {
+pub(super) struct KeyPool {
     /// For each slot, its current key and the number of writes to that key.
     slots: Vec<(u64, u64)>,
     next_key: u64,
@@ -46,7 +46,7 @@ pub struct KeyPool {
 
 impl KeyPool {
     /// Creates a pool with `key_count` slots.
-    pub fn new(key_count: u64, max_writes_per_key: u64) -> KeyPool {
+    pub(super) fn new(key_count: u64, max_writes_per_key: u64) -> KeyPool {
         KeyPool {
             slots: (0..key_count).map(|key| (key, 0)).collect(),
             next_key: key_count,
@@ -55,12 +55,12 @@ impl KeyPool {
     }
 
     /// Samples a key to read.
-    pub fn sample_read(&mut self, rng: &mut Rng) -> u64 {
+    pub(super) fn sample_read(&mut self, rng: &mut Rng) -> u64 {
         self.slots[rng.sample_geometric(self.slots.len() - 1)].0
     }
 
     /// Samples a key to write. Returns the key and the value to write to it. A key's values count up from 1.
-    pub fn sample_write(&mut self, rng: &mut Rng) -> (u64, u64) {
+    pub(super) fn sample_write(&mut self, rng: &mut Rng) -> (u64, u64) {
         let last_slot = self.slots.len() - 1;
         let (key, write_count) = &mut self.slots[rng.sample_geometric(last_slot)];
         if *write_count == self.max_writes_per_key {

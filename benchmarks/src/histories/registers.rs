@@ -12,7 +12,7 @@ use super::{Request, Service};
 const OPERATIONS_PER_KEY: u64 = 100;
 
 /// A key-value store that holds one register per key.
-pub struct Registers {
+pub(super) struct Registers {
     request_count: u64,
     /// The previous value and the current value of each key.
     values: BTreeMap<u64, [Value; 2]>,
@@ -22,7 +22,7 @@ pub struct Registers {
 
 impl Registers {
     /// Creates an empty store. On average, one in `reads_per_stale_read` reads is stale. Zero disables stale reads.
-    pub fn new(reads_per_stale_read: u64) -> Registers {
+    pub(super) fn new(reads_per_stale_read: u64) -> Registers {
         Registers {
             request_count: 0,
             values: BTreeMap::new(),

@@ -7,7 +7,7 @@ use super::pool::Rng;
 use super::{Request, Service};
 
 /// A correct set. Its clients rarely read it, because each read returns all elements.
-pub struct CorrectSet {
+pub(super) struct CorrectSet {
     add_function: &'static str,
     request_count: usize,
     operations_per_read: usize,
@@ -18,7 +18,7 @@ pub struct CorrectSet {
 impl CorrectSet {
     /// Creates an empty set. `add_function` is the name of the add operation in the history. The history will have
     /// `operation_count` operations, including about five evenly spaced reads.
-    pub fn new(add_function: &'static str, operation_count: usize) -> CorrectSet {
+    pub(super) fn new(add_function: &'static str, operation_count: usize) -> CorrectSet {
         CorrectSet {
             add_function,
             request_count: 0,
@@ -55,7 +55,7 @@ impl Service for CorrectSet {
 
 /// A set that keeps only the four most recently added elements.
 #[derive(Default)]
-pub struct LossySet {
+pub(super) struct LossySet {
     request_count: usize,
     elements: Vec<Value>,
 }

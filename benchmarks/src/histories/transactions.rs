@@ -45,7 +45,7 @@ fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value
 }
 
 /// A transactional store of append-only lists.
-pub struct Lists {
+pub(super) struct Lists {
     pool: KeyPool,
     lists: BTreeMap<u64, Vec<Value>>,
     /// On average, one in this many reads is stale: it omits the last one or two elements of the list. Zero disables
@@ -55,7 +55,7 @@ pub struct Lists {
 
 impl Lists {
     /// Creates an empty store. On average, one in `reads_per_stale_read` reads is stale. Zero disables stale reads.
-    pub fn new(reads_per_stale_read: u64) -> Lists {
+    pub(super) fn new(reads_per_stale_read: u64) -> Lists {
         Lists {
             pool: KeyPool::new(KEY_COUNT, MAX_WRITES_PER_KEY),
             lists: BTreeMap::new(),
@@ -90,14 +90,14 @@ impl Service for Lists {
 }
 
 /// A transactional store of read-write registers.
-pub struct Registers {
+pub(super) struct Registers {
     pool: KeyPool,
     values: BTreeMap<u64, Value>,
 }
 
 impl Registers {
     /// Creates empty registers.
-    pub fn new() -> Registers {
+    pub(super) fn new() -> Registers {
         Registers {
             pool: KeyPool::new(KEY_COUNT, MAX_WRITES_PER_KEY),
             values: BTreeMap::new(),

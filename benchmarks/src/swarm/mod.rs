@@ -107,7 +107,7 @@ struct FoundFlaw<'a> {
 ///
 /// Returns an error if a name is unknown or a swarm is inconclusive. Also returns an error if Go or Python is not
 /// installed, or if a program has not been built.
-pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<()> {
+pub(crate) fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<()> {
     check_names(names)?;
     let is_selected =
         |name: &str| names.is_empty() || names.iter().any(|selected| selected == name);

@@ -23,7 +23,7 @@ const NOT_SOLVED_EXIT_CODE: i32 = 1;
 const ANOMALY_SEARCH_SEEDS: u64 = 100;
 
 /// A program under test.
-pub struct ProgramUnderTest {
+pub(super) struct ProgramUnderTest {
     /// The program's name in the benchmark's output.
     pub name: String,
     /// The name of the challenge or workload, which is passed to `eddy test`.
@@ -36,7 +36,7 @@ pub struct ProgramUnderTest {
 
 /// The result of a swarm, as `--json` prints it.
 #[derive(Deserialize)]
-pub struct SearchResult {
+pub(super) struct SearchResult {
     /// Eddy's overall result. It is `solved` if the program passes.
     assessment: String,
     /// Eddy's reason for the assessment, if it gives one.
@@ -51,7 +51,7 @@ pub struct SearchResult {
 
 /// The first run that failed.
 #[derive(Deserialize)]
-pub struct Failure {
+pub(super) struct Failure {
     pub seed: u64,
     anomalies: Vec<String>,
     /// The command that replays the run.
@@ -59,7 +59,7 @@ pub struct Failure {
 }
 
 /// The result of shrinking a failure. *Shrinking* searches for a smaller run that still fails.
-pub struct ShrinkResult {
+pub(super) struct ShrinkResult {
     /// The time that the shrinking took.
     pub seconds: f64,
     /// The number of operations in the smallest failing run, which may be the original run.
@@ -68,19 +68,19 @@ pub struct ShrinkResult {
 
 impl ProgramUnderTest {
     /// Runs a swarm until it finds a failure or reaches Eddy's default limits.
-    pub fn search(&self) -> Result<SearchResult> {
+    pub(super) fn search(&self) -> Result<SearchResult> {
         self.search_with(&["--json"])
     }
 
     /// Runs a swarm with the given seeds only, and stops at the first failure.
-    pub fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<SearchResult> {
+    pub(super) fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<SearchResult> {
         let seeds = format!("--seeds={}..{}", seeds.start(), seeds.end());
         self.search_with(&["--json", &seeds])
     }
 
     /// Returns the first seed, starting at `first_seed`, whose history has an anomaly. Skips runs in which the cluster
     /// is only stuck, so that all shrunk runs are comparable.
-    pub fn first_seed_with_anomaly(&self, first_seed: u64) -> Result<u64> {
+    pub(super) fn first_seed_with_anomaly(&self, first_seed: u64) -> Result<u64> {
         let last_seed = first_seed + ANOMALY_SEARCH_SEEDS;
         let mut next_seed = first_seed;
         while next_seed <= last_seed
@@ -98,7 +98,7 @@ impl ProgramUnderTest {
     }
 
     /// Reruns a failing seed, and shrinks the failure.
-    pub fn shrink(&self, seed: u64) -> Result<ShrinkResult> {
+    pub(super) fn shrink(&self, seed: u64) -> Result<ShrinkResult> {
         let directory = temporary_directory()?;
         let start = Instant::now();
         let output = self.run_swarm(&["--shrink", &format!("--seed={seed}")], directory.path())?;
@@ -158,13 +158,13 @@ impl Failure {
 impl SearchResult {
     /// Returns the seed that exposed a bug, if any. A run that merely aborted does not count, because an abort can have
     /// other causes. For example, a node may have failed to start.
-    pub fn bug_seed(&self) -> Option<u64> {
+    pub(super) fn bug_seed(&self) -> Option<u64> {
         let failure = self.failure.as_ref()?;
         (failure.anomalies != ["aborted"]).then_some(failure.seed)
     }
 
     /// Returns a short description of the outcome.
-    pub fn summary(&self) -> String {
+    pub(super) fn summary(&self) -> String {
         match (self.bug_seed(), &self.failure) {
             (Some(seed), _) => format!("found by seed {seed}"),
             (None, Some(failure)) => format!("NOT FOUND, seed {} aborted", failure.seed),

@@ -33,7 +33,7 @@ const DICTIONARY_SIZE: u32 = 8 << 20;
 
 /// Writes the assets to `out_dir`, the root of the site. `simulator_path` is the path of the simulator's WebAssembly
 /// module. If `is_draft` is true, compression is faster but weaker.
-pub fn write(
+pub(crate) fn write(
     repository: &Path,
     simulator_path: &Path,
     out_dir: &Path,

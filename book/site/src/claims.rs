@@ -14,7 +14,7 @@ use crate::lesson::LessonSpec;
 
 /// Fails if a `lesson.toml` names a step that the simulator lacks. If `should_run_scenarios` is set, also fails if a
 /// scenario does not produce its expected verdict. Each mismatch is printed to standard error.
-pub fn check(
+pub(crate) fn check(
     repository: &Path,
     wasm_module: &Path,
     specs: &[LessonSpec],

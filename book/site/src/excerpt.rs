@@ -11,7 +11,7 @@ const ELLIPSIS: &str = "// …";
 
 /// The place in a source file where an excerpt starts.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Location {
+pub(crate) struct Location {
     /// The path of the file.
     pub file: PathBuf,
     /// The line number, starting at 1.
@@ -19,11 +19,11 @@ pub struct Location {
 }
 
 /// A challenge's source files, as `(path, contents)` pairs.
-pub struct Sources(Vec<(PathBuf, String)>);
+pub(crate) struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
     /// Reads all Rust files under a directory, and sorts them by path.
-    pub fn read(directory: &Path) -> Result<Sources> {
+    pub(crate) fn read(directory: &Path) -> Result<Sources> {
         let mut sources = Vec::new();
         let mut directories = vec![directory.to_owned()];
         while let Some(directory) = directories.pop() {
@@ -43,7 +43,7 @@ impl Sources {
 
     /// Searches all files for the excerpt `code`, and returns the place where it starts. Indentation is ignored. If the
     /// excerpt contains a `// …` marker, only the lines before the first marker have to match.
-    pub fn find_excerpt(&self, code: &str) -> Option<Location> {
+    pub(crate) fn find_excerpt(&self, code: &str) -> Option<Location> {
         let first_part = code.split(ELLIPSIS).next()?;
         self.0
             .iter()
@@ -53,7 +53,7 @@ impl Sources {
     /// Returns the place in `file` where the excerpt `items` starts. The excerpt consists of Rust items, such as
     /// functions, separated by blank lines. Only the first item has to match, because the other items may come from
     /// elsewhere in the file.
-    pub fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
+    pub(crate) fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         locate_in_file(file, text, items.split("\n\n").next()?)
     }

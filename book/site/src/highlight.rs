@@ -15,12 +15,12 @@ const STRING_CLASS: &str = "text";
 type Token = (Option<&'static str>, usize);
 
 /// Renders Rust code as highlighted HTML.
-pub fn rust(code: &str) -> Markup {
+pub(crate) fn rust(code: &str) -> Markup {
     highlight(code, next_token)
 }
 
 /// Renders JSON as highlighted HTML. Keys are not highlighted, so that the values stand out.
-pub fn json(code: &str) -> Markup {
+pub(crate) fn json(code: &str) -> Markup {
     highlight(code, |rest| {
         let (class, length) = next_token(rest);
         let is_key = rest[length..].starts_with(':');

@@ -12,11 +12,11 @@ const CLUSTER_VIEW_HTML: &str = include_str!("../assets/stage.html");
 
 /// The file name of the preview image, which is shown when someone shares a link to the site. The script `preview.mjs`
 /// generates the image. The file is in the site's root directory.
-pub const PREVIEW_IMAGE: &str = "preview.png";
+pub(crate) const PREVIEW_IMAGE: &str = "preview.png";
 
 /// The absolute URL of the site's root, with a trailing slash.
 #[derive(Clone)]
-pub struct SiteUrl(String);
+pub(crate) struct SiteUrl(String);
 
 impl FromStr for SiteUrl {
     type Err = &'static str;
@@ -33,7 +33,7 @@ impl FromStr for SiteUrl {
 }
 
 /// The parts from which a page is rendered.
-pub struct Page<'a> {
+pub(crate) struct Page<'a> {
     /// The title shown in the browser tab.
     pub title: &'a str,
     /// A sentence or two for search results and link previews.
@@ -54,7 +54,7 @@ impl Page<'_> {
     ///
     /// `url` is the address at which the site is published. If `url` is `None`, the preview image has a relative URL,
     /// which most crawlers ignore.
-    pub fn render(self, page_path: &Path, url: Option<&SiteUrl>) -> String {
+    pub(crate) fn render(self, page_path: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
             title,
             description,

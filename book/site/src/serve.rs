@@ -20,7 +20,7 @@ const CONTENT_TYPES: [(&str, &str); 7] = [
 ];
 
 /// Serves a directory on the loopback interface, and prints the URL.
-pub fn serve(root: &Path, port: u16) -> Result<()> {
+pub(crate) fn serve(root: &Path, port: u16) -> Result<()> {
     let server =
         Server::http(("127.0.0.1", port)).map_err(|error| anyhow!("port {port}: {error}"))?;
     let address = server.server_addr();

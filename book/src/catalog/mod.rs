@@ -23,12 +23,12 @@ pub struct Challenge {
     pub name: &'static str,
     /// The workload that tests the challenge.
     #[serde(serialize_with = "serialize_workload_name")]
-    pub workload: AnyWorkload,
+    pub(crate) workload: AnyWorkload,
     /// The requests that clients send.
-    pub requests: Vec<RequestSpec>,
+    requests: Vec<RequestSpec>,
     /// The name and value of each workload option that differs from its default.
     #[serde(skip)]
-    pub options: &'static [(&'static str, &'static str)],
+    pub(crate) options: &'static [(&'static str, &'static str)],
     /// The steps, in lesson order. The last step is the hardened solution.
     pub steps: Vec<Step>,
 }
@@ -43,10 +43,10 @@ pub struct Step {
     /// A one-line description.
     pub summary: String,
     /// The default cluster and load for this step.
-    pub setting: Setting,
+    pub(crate) setting: Setting,
     /// The default commands for this step. Commands control a run while it is in progress, for example by injecting
     /// faults. The text has one command per line, as in a [schedule](eddy_harness::steering) file.
-    pub commands: String,
+    commands: String,
     /// Creates a node factory. Each run gets its own factory, so that runs do not share durable state.
     #[serde(skip)]
     create_node_factory: Rc<dyn Fn() -> MakeNode>,
@@ -54,7 +54,7 @@ pub struct Step {
 
 /// The parameters of a run: cluster size, client load, latency and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Setting {
+pub(crate) struct Setting {
     /// The number of nodes.
     pub nodes: usize,
     /// The total request rate of all clients, in operations per second.
@@ -70,7 +70,7 @@ pub struct Setting {
 /// # Errors
 ///
 /// Returns an error if no challenge has this name. The message lists the valid names.
-pub fn challenge(name: &str) -> Result<Challenge, String> {
+pub(crate) fn challenge(name: &str) -> Result<Challenge, String> {
     let mut challenges = all();
     match challenges
         .iter()

@@ -9,4 +9,3 @@ mod conversation;
 mod remote_host;
 
 pub use conversation::Conversation;
-pub use remote_host::{EventBatch, NodeEvent, NodeOutput};

@@ -20,7 +20,7 @@ const MAX_ROUND_TRIPS_PER_INSTANT: u32 = 10_000;
 
 /// The events that the nodes must process at one instant of virtual time.
 #[derive(Debug, Serialize)]
-pub struct EventBatch {
+pub(crate) struct EventBatch {
     /// The time since the cluster started, in microseconds.
     pub at: u64,
     /// The events, as `(node index, event)` pairs. The nodes process these events before they run any expired timers.
@@ -30,7 +30,7 @@ pub struct EventBatch {
 /// An event for one node.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum NodeEvent {
+pub(crate) enum NodeEvent {
     /// The node starts with empty memory and this random seed.
     Start(u64),
     /// The node receives a message, which is one line of input.
@@ -48,7 +48,7 @@ pub enum NodeEvent {
 /// The nodes' output in response to an [`EventBatch`].
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct NodeOutput {
+pub(crate) struct NodeOutput {
     /// The messages that the nodes sent, as `(node index, line)` pairs.
     #[serde(default)]
     pub lines: Vec<(usize, String)>,
@@ -92,7 +92,7 @@ pub(super) struct RemoteHost {
 }
 
 impl RemoteHost {
-    pub fn new(mailbox: Rc<RefCell<Mailbox>>, seed: Seed) -> RemoteHost {
+    pub(super) fn new(mailbox: Rc<RefCell<Mailbox>>, seed: Seed) -> RemoteHost {
         RemoteHost {
             mailbox,
             seed: seed.derive("nodes"),

@@ -19,7 +19,7 @@ pub(super) struct Command<'a> {
 impl<'a> Command<'a> {
     /// Parses `make lesson-NAME RUN=name`, optionally followed by `STEP=name`. The word after `lesson-` must equal
     /// `challenge`.
-    pub fn parse(text: &'a str, challenge: &str) -> Result<Command<'a>, String> {
+    pub(super) fn parse(text: &'a str, challenge: &str) -> Result<Command<'a>, String> {
         let arguments = text.strip_prefix(COMMAND_PREFIX).unwrap_or_default();
         let words: Vec<&str> = arguments.split([' ', '=']).collect();
         match words[..] {

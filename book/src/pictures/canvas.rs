@@ -39,7 +39,7 @@ pub(super) struct Canvas {
 
 impl Canvas {
     /// Creates a canvas with an opaque background, so that the picture is legible on both light and dark pages.
-    pub fn new(lane_count: usize, span: RangeInclusive<i64>, title: &str) -> Canvas {
+    pub(super) fn new(lane_count: usize, span: RangeInclusive<i64>, title: &str) -> Canvas {
         let height = LANES.across(lane_count - 1) + BOTTOM_MARGIN;
         let attributes = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
         let mut svg = Svg::new(WIDTH, height, &attributes, STYLE);
@@ -53,21 +53,21 @@ impl Canvas {
     }
 
     /// Returns the x coordinate for a time. The result may lie outside the picture.
-    pub fn x(&self, time_us: i64) -> f64 {
+    pub(super) fn x(&self, time_us: i64) -> f64 {
         let start = *self.span.start();
         let end = *self.span.end();
         LEFT + (time_us - start) as f64 / (end - start) as f64 * (RIGHT - LEFT)
     }
 
     /// Returns the point on `lane` at the given time.
-    pub fn point_on_lane(&self, lane: usize, time_us: i64) -> OnLane {
+    pub(super) fn point_on_lane(&self, lane: usize, time_us: i64) -> OnLane {
         let x = self.x(time_us);
         OnLane { lane, along: x }
     }
 
     /// Draws labeled ticks on the time axis. The ticks are at least 10 ms apart, and further apart in a picture that
     /// covers more time.
-    pub fn draw_time_ticks(&mut self) {
+    pub(super) fn draw_time_ticks(&mut self) {
         let start = *self.span.start();
         let end = *self.span.end();
         let spacings_us = [
@@ -88,7 +88,7 @@ impl Canvas {
     }
 
     /// Draws a lane and its name. `note` appears below the name.
-    pub fn draw_lane(&mut self, lane: usize, name: &str, note: &str) {
+    pub(super) fn draw_lane(&mut self, lane: usize, name: &str, note: &str) {
         LANES.lane(&mut self.svg, lane, LEFT - 12.0..RIGHT);
         let y = LANES.across(lane);
         let name_y = if note.is_empty() { y + 7.0 } else { y };
@@ -98,7 +98,7 @@ impl Canvas {
 
     /// Draws a lost message as a line that stops short of `target_lane`. `class` is the line's CSS class. Returns the
     /// position of the line's end.
-    pub fn draw_lost_message(
+    pub(super) fn draw_lost_message(
         &mut self,
         class: &str,
         source: OnLane,

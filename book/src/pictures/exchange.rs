@@ -71,7 +71,7 @@ pub(super) struct Exchange {
 
 impl Exchange {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
         let origin_us = (self.start_secs * 1e6) as i64;
         let span = 0..=i64::from(self.duration_ms) * 1000;

@@ -22,7 +22,7 @@ impl Fault {
     ///
     /// `lanes` names the nodes from top to bottom. `origin_us` is the picture's time zero, as a timestamp in the run's
     /// history. `span` is the picture's time range, in microseconds since time zero.
-    pub fn overlapping(
+    pub(super) fn overlapping(
         run: &Run,
         lanes: &[&str],
         origin_us: i64,
@@ -55,12 +55,12 @@ impl Fault {
     }
 
     /// Returns whether the fault is a network partition.
-    pub fn is_partition(&self) -> bool {
+    pub(super) fn is_partition(&self) -> bool {
         self.name == "partition"
     }
 
     /// Shades the fault's interval, and draws a partition line between adjacent lanes that are cut off from each other.
-    pub fn draw(&self, canvas: &mut Canvas) {
+    pub(super) fn draw(&self, canvas: &mut Canvas) {
         let start_x = canvas.x(self.start_us).max(LEFT);
         let end_x = canvas.x(self.end_us).min(RIGHT);
         LANES.band(

@@ -21,7 +21,7 @@ pub(super) struct LabelRules(Vec<(String, String)>);
 
 impl LabelRules {
     /// Returns the label for a message body, or `None` if no condition matches.
-    pub fn label(&self, body: &Json) -> Option<String> {
+    pub(super) fn label(&self, body: &Json) -> Option<String> {
         let (_, template) = self
             .0
             .iter()

@@ -43,7 +43,7 @@ pub(super) struct Lines {
 
 impl Lines {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
         let bodies: Vec<(&MessageRow, Json)> = table
             .rows

@@ -64,7 +64,7 @@ pub(super) struct Logs {
 
 impl Logs {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let caption_line_counts = self.moments.iter().map(|(_, text)| text.lines().count());
         let top = TOP_MARGIN
             + LINE_HEIGHT * caption_line_counts.max().unwrap_or(0).saturating_sub(2) as f64;

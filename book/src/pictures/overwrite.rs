@@ -43,7 +43,7 @@ struct StateReport<'a> {
 
 impl OverwritePicture {
     /// Returns the picture as a standalone SVG document. Fails if the run has no overwrite.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let overwrite = Overwrite::find(run).ok_or("no committed entry is overwritten")?;
         let moments = overwrite.stages.iter().map(|stage| {
             let seconds = stage.seconds();
@@ -64,7 +64,7 @@ impl OverwritePicture {
 
 impl Overwrite {
     /// Returns an overwrite that occurred in the run, if any. If there are several, picks the lowest log index.
-    pub fn find(run: &Run) -> Option<Overwrite> {
+    pub(super) fn find(run: &Run) -> Option<Overwrite> {
         let reports: Vec<StateReport<'_>> = run
             .states()
             .iter()
@@ -135,7 +135,7 @@ impl Overwrite {
     }
 
     /// Formats the overwrite as text. Each stage has a caption line, followed by each node's log on a line of its own.
-    pub fn format_lines(&self, run: &Run) -> Vec<String> {
+    pub(super) fn format_lines(&self, run: &Run) -> Vec<String> {
         let mut lines = vec![format!(
             "From index {}. `k=v` writes key k and `k?` reads it. `*` marks an entry that the node has committed.",
             self.index

@@ -78,7 +78,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub fn new(challenge: &str, lesson_run: &LessonRun, step: &str, run: &Run) -> Report {
+    pub(super) fn new(challenge: &str, lesson_run: &LessonRun, step: &str, run: &Run) -> Report {
         let table = run.message_table();
         let mut details = vec![format!(
             "{challenge}, {}",

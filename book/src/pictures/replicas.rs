@@ -50,7 +50,7 @@ struct Timestamp {
 
 impl Replicas {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let traffic = Traffic::of(run);
         let mut rows = Vec::new();
         for node in &self.lanes {

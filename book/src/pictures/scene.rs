@@ -61,7 +61,7 @@ pub(super) enum Role {
 }
 
 impl Scene {
-    pub fn from_run(run: &Run, picture: &PropagationPicture) -> Result<Scene, String> {
+    pub(super) fn from_run(run: &Run, picture: &PropagationPicture) -> Result<Scene, String> {
         let table = run.message_table();
         let (time_zero_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);

@@ -26,7 +26,7 @@ pub(super) struct SharedLog {
 
 impl SharedLog {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let traffic = Traffic::of(run);
         let writes = traffic.writes("lin-kv");
         let mut headings = Vec::new();

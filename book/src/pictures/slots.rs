@@ -72,7 +72,7 @@ struct Job {
 
 impl Slots {
     /// Returns the picture as a standalone SVG document. `simulate` runs a step in the same scenario as `run`.
-    pub fn draw(
+    pub(super) fn draw(
         &self,
         run: &Run,
         simulate: impl Fn(&str) -> Result<Run, String>,

@@ -150,7 +150,7 @@ pub(super) struct ValueSelector {
 
 impl Spec {
     /// Reads the `lesson.toml` in a challenge's directory.
-    pub fn read(directory: &Path) -> Result<Spec, String> {
+    pub(super) fn read(directory: &Path) -> Result<Spec, String> {
         let path = directory.join("lesson.toml");
         let with_path = |problem: String| format!("{}: {problem}", path.display());
         let text = fs::read_to_string(&path).map_err(|error| with_path(error.to_string()))?;
@@ -158,7 +158,7 @@ impl Spec {
     }
 
     /// Returns the run with this name, or an error that lists all runs.
-    pub fn find_run(&self, name: &str) -> Result<&LessonRun, String> {
+    pub(super) fn find_run(&self, name: &str) -> Result<&LessonRun, String> {
         let run = self.runs.iter().find(|run| run.name() == name);
         run.ok_or_else(|| {
             let names: Vec<&str> = self.runs.iter().map(LessonRun::name).collect();
@@ -171,16 +171,16 @@ impl Spec {
 }
 
 impl LessonRun {
-    pub fn name(&self) -> &str {
+    pub(super) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.step)
     }
 
-    pub fn network(&self) -> Network {
+    pub(super) fn network(&self) -> Network {
         self.network.unwrap_or(Network::Maelstrom)
     }
 
     /// Returns one claim for each step that the lesson runs in this scenario. The claim for `self.step` comes first.
-    pub fn claims(&self) -> Vec<Claim> {
+    pub(super) fn claims(&self) -> Vec<Claim> {
         let mut claims = vec![Claim {
             step: self.step.clone(),
             expect: self.expect.clone(),
@@ -204,14 +204,18 @@ impl LessonRun {
     }
 
     /// Simulates this scenario with the implementation named `step`.
-    pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
+    pub(super) fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
         let request = self.resolved_request(challenge, step)?;
         run_simulation(&request.with_shrink_token(self.shrunk.as_deref())?)
     }
 
     /// Builds the simulation request for this scenario and the implementation named `step`. Fills in all defaults. The
     /// request ignores `self.shrunk`, so it includes all operations and faults.
-    pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<ResolvedRequest, String> {
+    pub(super) fn resolved_request(
+        &self,
+        challenge: &str,
+        step: &str,
+    ) -> Result<ResolvedRequest, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),
             step: Some(step.to_owned()),

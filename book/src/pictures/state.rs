@@ -30,7 +30,7 @@ pub(super) enum Entry {
 impl State {
     /// Returns the node's latest report at or before `at_us`. That time is in microseconds since the start of the run's
     /// history.
-    pub fn latest(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
+    pub(super) fn latest(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
         let report = run
             .states()
             .iter()
@@ -41,7 +41,7 @@ impl State {
     }
 
     /// Formats the node's role and term, for example as `leader in term 3`.
-    pub fn role_and_term(&self) -> String {
+    pub(super) fn role_and_term(&self) -> String {
         match self.term {
             Some(term) => format!("{} in term {term}", self.role),
             None => self.role.clone(),
@@ -49,19 +49,19 @@ impl State {
     }
 
     /// Returns the reported entries with their indexes, starting at `first_index`.
-    pub fn entries_from(&self, first_index: usize) -> impl Iterator<Item = (usize, &Entry)> {
+    pub(super) fn entries_from(&self, first_index: usize) -> impl Iterator<Item = (usize, &Entry)> {
         (self.before + 1..)
             .zip(&self.log)
             .filter(move |(index, _)| *index >= first_index)
     }
 
     /// Returns the entry at `index`, if the report includes it.
-    pub fn entry(&self, index: usize) -> Option<&Entry> {
+    pub(super) fn entry(&self, index: usize) -> Option<&Entry> {
         self.log.get(index.checked_sub(self.before + 1)?)
     }
 
     /// Returns whether the node considers the entry at `index` committed.
-    pub fn is_committed(&self, index: usize) -> bool {
+    pub(super) fn is_committed(&self, index: usize) -> bool {
         self.committed.is_some_and(|committed| index <= committed)
     }
 }
@@ -69,12 +69,12 @@ impl State {
 impl Entry {
     /// Returns the entry's text. For readability, removes all double quotes, such as those around a key in JSON
     /// notation.
-    pub fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")
     }
 
-    pub fn term(&self) -> Option<u64> {
+    pub(super) fn term(&self) -> Option<u64> {
         match self {
             Self::Plain(_) => None,
             Self::WithTerm { term, .. } => *term,

@@ -70,7 +70,7 @@ pub(super) fn new_picture(height: f64, title: &str) -> Svg {
 }
 
 impl Tile {
-    pub fn draw(&self, svg: &mut Svg, (left, top): (f64, f64), width: f64) {
+    pub(super) fn draw(&self, svg: &mut Svg, (left, top): (f64, f64), width: f64) {
         let (box_class, text_class) = match self.look {
             Look::Strong => ("request", "middle inverse"),
             Look::Plain => ("has", "middle"),
@@ -92,7 +92,7 @@ impl Tile {
 
 impl Grid {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, title: &str) -> String {
+    pub(super) fn draw(&self, title: &str) -> String {
         let cells = || self.rows.iter().flat_map(|row| &row.cells);
         let keys: BTreeSet<&String> = cells().flat_map(|cell| cell.tiles.keys()).collect();
         let heading_lines = self.headings.iter().map(|text| text.lines().count()).max();

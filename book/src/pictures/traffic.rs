@@ -31,7 +31,7 @@ pub(super) struct Write<'a> {
 }
 
 impl Traffic {
-    pub fn of(run: &Run) -> Traffic {
+    pub(super) fn of(run: &Run) -> Traffic {
         let table = run.message_table();
         let messages = table.rows.iter().map(|row| Message {
             src: table.endpoints[row.src].clone(),
@@ -45,21 +45,21 @@ impl Traffic {
     }
 
     /// Returns the messages of one type, such as `gossip`.
-    pub fn of_type(&self, kind: &str) -> impl Iterator<Item = &Message> {
+    pub(super) fn of_type(&self, kind: &str) -> impl Iterator<Item = &Message> {
         self.messages
             .iter()
             .filter(move |message| message.body["type"] == kind)
     }
 
     /// Returns the messages that a node sent to clients.
-    pub fn client_replies(&self, node: &str) -> impl Iterator<Item = &Message> {
+    pub(super) fn client_replies(&self, node: &str) -> impl Iterator<Item = &Message> {
         self.messages.iter().filter(move |message| {
             message.src == node && role(&message.dest) == EndpointRole::Client
         })
     }
 
     /// Returns the writes that a key-value service answered, in the order of its replies.
-    pub fn writes(&self, service: &str) -> Vec<Write<'_>> {
+    pub(super) fn writes(&self, service: &str) -> Vec<Write<'_>> {
         self.messages
             .iter()
             .filter(|reply| reply.src == service)

@@ -40,7 +40,7 @@ struct Root<'a> {
 
 impl Tree {
     /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
+    pub(super) fn draw(&self, run: &Run) -> Result<String, String> {
         let traffic = Traffic::of(run);
         let writes = traffic.writes("lin-kv");
         let (loser, winner) = find_race(&writes)

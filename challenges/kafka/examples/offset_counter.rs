@@ -11,6 +11,7 @@
 //! ```
 
 #[path = "../src/programs/step3_compare_and_set.rs"]
+#[allow(unreachable_pub, reason = "each step is also a complete program")]
 mod step3;
 
 use std::collections::BTreeMap;

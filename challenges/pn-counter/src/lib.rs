@@ -4,8 +4,9 @@
 //! `hardened/`, and builds on the [`dissemination`] crate. [`Strategy`] creates a node of any of them.
 
 mod hardened;
+#[allow(unreachable_pub, reason = "each step is also a complete program")]
 mod programs;
-#[allow(dead_code, reason = "`main` is used only in a standalone build")]
+#[allow(dead_code, unreachable_pub, reason = "it is also a complete program")]
 mod simple;
 mod strategy;
 mod watched;

@@ -107,9 +107,7 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, StartMode, Status,
 };
-pub use self::disk::{
-    Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT, data_dir,
-};
+pub use self::disk::{Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT};
 pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
 pub use self::log::Log;
@@ -118,6 +116,6 @@ pub use self::message::{
 };
 pub use self::persistent::{Persistent, Record};
 pub use self::replica::{LogCommand, Message, Options, Replica, StateMachine};
-pub use self::server::{ChangeRefused, Config, DisplayState, NotLeader, Output, Raft};
-pub use self::session::{Sessions, Stamped};
+pub use self::server::{ChangeRefused, Config, NotLeader, Output, Raft};
+pub use self::session::Stamped;
 pub use self::wal::{Recovered, Scanned, Wal};

@@ -50,7 +50,7 @@ impl<C: Clone> Log<C> {
     }
 
     /// Returns the entry at an index, if the log has it.
-    pub fn get(&self, index: Index) -> Option<&Entry<C>> {
+    pub(crate) fn get(&self, index: Index) -> Option<&Entry<C>> {
         let position = index.checked_sub(self.last_included_index + 1)?;
         self.entries.get(usize::try_from(position).ok()?)
     }
@@ -66,7 +66,7 @@ impl<C: Clone> Log<C> {
 
     /// Returns the last configuration at or before `index`, together with the index of its entry. Returns `None` if
     /// there is no such configuration after the snapshot.
-    pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
+    pub(crate) fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
         self.configurations
             .iter()
             .rev()
@@ -75,7 +75,7 @@ impl<C: Clone> Log<C> {
 
     /// Returns as many entries from `index` onward as fit in `max_bytes`. The first entry is always included, even if
     /// it is too large.
-    pub fn entries_from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
+    pub(crate) fn entries_from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
     where
         C: Command,
     {
@@ -95,7 +95,7 @@ impl<C: Clone> Log<C> {
     /// # Panics
     ///
     /// Panics if the entry would leave a gap or if the snapshot already covers its index.
-    pub fn store(&mut self, entry: Entry<C>) {
+    pub(crate) fn store(&mut self, entry: Entry<C>) {
         let position = entry
             .index
             .checked_sub(self.last_included_index + 1)
@@ -115,7 +115,7 @@ impl<C: Clone> Log<C> {
 
     /// Removes the entries that a new snapshot covers. If the log has an entry with the given index and term, the
     /// entries after it are kept. Otherwise the whole log is discarded (Figure 13, rules 6 and 7).
-    pub fn compact(&mut self, last_included_index: Index, last_included_term: Term) {
+    pub(crate) fn compact(&mut self, last_included_index: Index, last_included_term: Term) {
         if last_included_index <= self.last_included_index {
             return;
         }
@@ -139,7 +139,7 @@ impl<C: Clone> Log<C> {
     /// Returns `Appended::Conflict` if the log has no such entry. If the entry at that index has a conflicting term,
     /// the error contains the index at which the conflicting term begins. The leader can then back up by a whole term
     /// per rejection, instead of by one entry (end of §5.3).
-    pub fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
+    pub(crate) fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
         let (term, index) = match self.term_at(prev_log_index) {
             Some(term) if term == prev_log_term => return Ok(()),
             // The snapshot covers this index. A snapshot includes only committed entries, and every leader has all
@@ -156,7 +156,7 @@ impl<C: Clone> Log<C> {
     }
 
     /// Returns the index of the last entry in `term`, or `None` if the log has no entry in that term.
-    pub fn last_index_of_term(&self, term: Term) -> Option<Index> {
+    pub(crate) fn last_index_of_term(&self, term: Term) -> Option<Index> {
         let end = self.entries.partition_point(|entry| entry.term <= term);
         let last = self.last_included_index + end as Index;
         (self.term_at(last) == Some(term)).then_some(last)

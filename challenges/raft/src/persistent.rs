@@ -76,7 +76,7 @@ impl<C: Clone> Persistent<C> {
     /// effect.
     ///
     /// If there is a snapshot, `index` must be at least its `last_included_index`.
-    pub fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
+    pub(crate) fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
         let log_configuration = self.log.configuration_at(index).cloned();
         log_configuration.or_else(|| {
             let snapshot = self.snapshot.as_ref()?;

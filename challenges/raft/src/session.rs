@@ -29,22 +29,22 @@ use crate::message::Command;
 pub struct Stamped<C> {
     /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends a random number
     /// that differs on every start, so that stamps stay unique after a disk is replaced or restored from a backup.
-    pub node: Rc<str>,
+    pub(crate) node: Rc<str>,
     /// The node's *boot count*: how many times the node had started when it accepted the command.
-    pub boot: u64,
+    pub(crate) boot: u64,
     /// The command's sequence number. The numbers start again at 1 whenever the node restarts.
-    pub sequence: u64,
+    pub(crate) sequence: u64,
     /// The sequence number of the node's oldest pending command.
-    pub oldest: u64,
+    oldest: u64,
     /// The command for the state machine.
-    pub command: C,
+    pub(crate) command: C,
     #[serde(skip)]
     size_bytes: OnceCell<usize>,
 }
 
 impl<C> Stamped<C> {
     /// Attaches a stamp to a command.
-    pub fn new(node: &str, boot: u64, sequence: u64, oldest: u64, command: C) -> Self {
+    pub(crate) fn new(node: &str, boot: u64, sequence: u64, oldest: u64, command: C) -> Self {
         Self {
             node: node.into(),
             boot,
@@ -83,7 +83,7 @@ impl io::Write for ByteCounter {
 
 /// The executed commands and their outputs, by node. This table is part of the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sessions<O>(BTreeMap<Rc<str>, Session<O>>);
+pub(crate) struct Sessions<O>(BTreeMap<Rc<str>, Session<O>>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Session<O> {
@@ -104,7 +104,11 @@ impl<O> Default for Sessions<O> {
 impl<O> Sessions<O> {
     /// Executes a command and returns its output. Skips the command and returns `None` if the command is a duplicate or
     /// has been abandoned by its node.
-    pub fn execute<C>(&mut self, stamped: &Stamped<C>, apply: impl FnOnce(&C) -> O) -> Option<&O> {
+    pub(crate) fn execute<C>(
+        &mut self,
+        stamped: &Stamped<C>,
+        apply: impl FnOnce(&C) -> O,
+    ) -> Option<&O> {
         let new_session = || Session {
             boot: stamped.boot,
             oldest: 0,
@@ -133,7 +137,7 @@ impl<O> Sessions<O> {
 
     /// Returns the output of a command. Returns `None` if the command has not been executed, or if its output has been
     /// removed.
-    pub fn outcome(&self, node: &str, boot: u64, sequence: u64) -> Option<&O> {
+    pub(crate) fn outcome(&self, node: &str, boot: u64, sequence: u64) -> Option<&O> {
         let session = self.0.get(node).filter(|session| session.boot == boot)?;
         session.executed.get(&sequence)
     }

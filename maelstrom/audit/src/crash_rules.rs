@@ -8,7 +8,7 @@ use super::items;
 use super::record::Message;
 use super::rules::{Rule, Sentence};
 
-pub const RULES: &[(&str, Rule)] = &[
+pub(crate) const RULES: &[(&str, Rule)] = &[
     (
         "the write of %*but only * had received it",
         |sentence, words| names_all_holders(sentence, words[0], words[2], true),

@@ -27,7 +27,7 @@ const DUTIES: [(&str, Duty); 5] = [
 ];
 
 /// Returns a line for each event that is false or beside the subject, and for each that is missing.
-pub fn objections(record: &Record) -> Vec<String> {
+pub(crate) fn objections(record: &Record) -> Vec<String> {
     // The exchange of a run that an earlier release stored has no subject.
     let (Some(subject), Some(events)) = (
         record.results.get("subject"),

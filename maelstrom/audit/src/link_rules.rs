@@ -8,7 +8,7 @@ use super::record::Message;
 use super::rules::{Rule, Sentence, holds};
 use super::{items, search};
 
-pub const RULES: &[(&str, Rule)] = &[
+pub(crate) const RULES: &[(&str, Rule)] = &[
     ("cause: missed-update", cites_linked_write),
     ("cause: premature-error", cites_linked_write),
     ("cause: ignored-refusal", |s, _| {
@@ -84,7 +84,7 @@ impl<'a> Sentence<'a> {
     }
 
     /// Returns the requests that the story cites, directly or through a reply or an operation.
-    pub fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
+    pub(crate) fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
         let events = items(&self.story()["events"]);
         let invocations: Vec<_> = events
             .iter()
@@ -179,7 +179,7 @@ impl<'a> Sentence<'a> {
     }
 
     /// Returns the wrong final value minus the sum of the acknowledged additions.
-    pub fn sum_error(&self) -> Option<i64> {
+    pub(crate) fn sum_error(&self) -> Option<i64> {
         let words = search("a final value of %", self.story()["headline"].as_str()?)?;
         Some(words[0].parse::<i64>().ok()? - self.acknowledged_sum().parse::<i64>().ok()?)
     }
@@ -194,7 +194,7 @@ impl<'a> Sentence<'a> {
 }
 
 /// Returns the key and the value of each write that a client requests.
-pub fn writes(request: &Message) -> Vec<[&Json; 2]> {
+pub(crate) fn writes(request: &Message) -> Vec<[&Json; 2]> {
     let body = &request.body;
     let steps = items(&body["txn"]).iter().filter(|step| step[0] != "r");
     ["value", "to", "msg", "element", "message"]

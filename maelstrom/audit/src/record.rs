@@ -15,30 +15,30 @@ use super::items;
 pub struct Message {
     pub id: u64,
     /// The endpoint that wrote the message.
-    pub src: String,
+    pub(crate) src: String,
     /// Whether the message names another sender.
-    pub is_relayed: bool,
-    pub dest: String,
-    pub body: Json,
+    pub(crate) is_relayed: bool,
+    pub(crate) dest: String,
+    pub(crate) body: Json,
     pub sent: i64,
     pub received: Option<i64>,
     /// The numbers of the record's lines with the sending and with the first arrival.
-    pub sent_line: usize,
-    pub received_line: Option<usize>,
+    pub(crate) sent_line: usize,
+    pub(crate) received_line: Option<usize>,
     /// The network may deliver a message twice.
-    pub arrivals: usize,
+    pub(crate) arrivals: usize,
     /// The history index of the invocation, if this is a client's request.
-    pub operation: Option<u64>,
+    pub(crate) operation: Option<u64>,
     reply: Option<u64>,
 }
 
 pub struct Record {
     pub results: Json,
-    pub history: Vec<Json>,
+    pub(crate) history: Vec<Json>,
     /// The nodes' log lines.
-    pub log: String,
+    pub(crate) log: String,
     /// The first line of the recovery check's file, or `null`.
-    pub recovery: Json,
+    pub(crate) recovery: Json,
     /// The messages of all phases, by ID.
     pub messages: BTreeMap<u64, Message>,
 }
@@ -72,7 +72,7 @@ impl Record {
     }
 
     /// Returns the time at which the last phase ended.
-    pub fn end(&self) -> i64 {
+    pub(crate) fn end(&self) -> i64 {
         let last_entry = || Some(self.history.last()?["time"].as_i64()? / 1000);
         self.recovery["ended-us"]
             .as_i64()
@@ -80,12 +80,12 @@ impl Record {
             .unwrap_or(0)
     }
 
-    pub fn reply(&self, request: &Message) -> Option<&Message> {
+    pub(crate) fn reply(&self, request: &Message) -> Option<&Message> {
         self.messages.get(&request.reply?)
     }
 
     /// Returns the history index of the invocation of the operation that an event cites.
-    pub fn invocation(&self, event: &Json) -> Option<u64> {
+    pub(crate) fn invocation(&self, event: &Json) -> Option<u64> {
         let entries = self.history.get(..=event["operation"].as_u64()? as usize)?;
         let process = &entries.last()?["process"];
         let index = entries
@@ -95,7 +95,7 @@ impl Record {
     }
 
     /// Returns whether an event cites a record that exists, and gives one of that record's times.
-    pub fn has_event(&self, event: &Json) -> bool {
+    pub(crate) fn has_event(&self, event: &Json) -> bool {
         let is_then = |micros: i64| {
             (micros.max(0) as f64 - event["time-ms"].as_f64().unwrap() * 1e3).abs() < 2.0
         };
@@ -184,15 +184,15 @@ impl Message {
         self.body["type"] == kind
     }
 
-    pub fn is_from_client(&self) -> bool {
+    pub(crate) fn is_from_client(&self) -> bool {
         self.src.starts_with('c')
     }
 
-    pub fn is_to_service(&self) -> bool {
+    pub(crate) fn is_to_service(&self) -> bool {
         self.dest.ends_with("-kv")
     }
 
-    pub fn is_request(&self) -> bool {
+    pub(crate) fn is_request(&self) -> bool {
         self.body["in_reply_to"].is_null()
     }
 
@@ -201,7 +201,7 @@ impl Message {
     }
 
     /// Returns the body without its IDs.
-    pub fn content(&self) -> Json {
+    pub(crate) fn content(&self) -> Json {
         let mut fields = self.body.as_object().unwrap().clone();
         fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
         fields.into()

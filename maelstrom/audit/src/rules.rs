@@ -11,7 +11,7 @@ use super::record::{Message, Record};
 /// Decides whether a sentence is true, given the words that the pattern's wildcards matched.
 pub type Rule = fn(&Sentence<'_>, &[&str]) -> bool;
 
-pub const RULES: &[(&str, Rule)] = &[
+pub(crate) const RULES: &[(&str, Rule)] = &[
     // Events that cite a message.
     ("% received * from %", |s, w| {
         s.cited().is_none_or(|cited| {
@@ -362,21 +362,21 @@ fn was_retried_in_vain(s: &Sentence<'_>, w: &[&str]) -> bool {
 }
 
 pub struct Sentence<'a> {
-    pub record: &'a Record,
+    pub(crate) record: &'a Record,
     /// The story, the event or the warning that the sentence is from.
     pub source: &'a Json,
 }
 
 impl<'a> Sentence<'a> {
-    pub fn messages(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
+    pub(crate) fn messages(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
         self.record.messages.values()
     }
 
-    pub fn cited(&self) -> Option<&'a Message> {
+    pub(crate) fn cited(&self) -> Option<&'a Message> {
         self.record.messages.get(&self.source["message"].as_u64()?)
     }
 
-    pub fn all_cited(&self) -> impl Iterator<Item = &'a Message> {
+    pub(crate) fn all_cited(&self) -> impl Iterator<Item = &'a Message> {
         items(&self.record.results["story"]["events"])
             .iter()
             .filter_map(|event| self.record.messages.get(&event["message"].as_u64()?))
@@ -392,7 +392,7 @@ impl<'a> Sentence<'a> {
             })
     }
 
-    pub fn request_of_cited(&self) -> Option<&'a Message> {
+    pub(crate) fn request_of_cited(&self) -> Option<&'a Message> {
         let id = self.cited()?.id;
         self.messages().find(|request| {
             self.record
@@ -415,7 +415,7 @@ impl<'a> Sentence<'a> {
         })
     }
 
-    pub fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
+    pub(crate) fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
         self.requests(node, kind)
             .filter_map(|request| self.record.reply(request))
     }
@@ -435,7 +435,7 @@ impl<'a> Sentence<'a> {
             .filter(move |message| message.dest == node && holds(&message.content(), value))
     }
 
-    pub fn is_served(&self, request: &Message) -> bool {
+    pub(crate) fn is_served(&self, request: &Message) -> bool {
         self.record
             .reply(request)
             .is_some_and(|reply| !reply.is("error"))
@@ -518,7 +518,7 @@ impl<'a> Sentence<'a> {
         })
     }
 
-    pub fn has_failed(&self, request: &Message) -> bool {
+    pub(crate) fn has_failed(&self, request: &Message) -> bool {
         self.record.reply(request).is_none_or(|reply| {
             let is_missing_key = request.is("read") && reply.body["code"] == 20;
             reply.is("error") && !is_missing_key
@@ -540,7 +540,7 @@ impl<'a> Sentence<'a> {
         self.record.recovery["stall"]["since-us"].as_i64().unwrap()
     }
 
-    pub fn acknowledged_sum(&self) -> String {
+    pub(crate) fn acknowledged_sum(&self) -> String {
         let adds = self
             .record
             .history
@@ -588,7 +588,7 @@ fn is(value: &Json, text: &str) -> bool {
 }
 
 /// Returns whether a value occurs at any depth. The result of a transaction's read does not count.
-pub fn holds(data: &Json, value: &str) -> bool {
+pub(crate) fn holds(data: &Json, value: &str) -> bool {
     match data {
         Json::Array(items) => data[0] != "r" && items.iter().any(|item| holds(item, value)),
         Json::Object(fields) => fields
@@ -605,6 +605,6 @@ fn shows(text: &str, value: &Json) -> bool {
     is(value, text) || text.contains('…') && parts.all(|part| whole.contains(part))
 }
 
-pub fn quotes(text: &str, message: &Message) -> bool {
+fn quotes(text: &str, message: &Message) -> bool {
     shows(text, &message.content()) || shows(text, &message.body)
 }

@@ -35,7 +35,7 @@ const RULES: [(&str, Rule); 5] = [
 ];
 
 /// Returns a line for each fact that the messages do not support. The lines about states come last, and count nothing.
-pub fn objections(record: &Record) -> Vec<String> {
+pub(crate) fn objections(record: &Record) -> Vec<String> {
     let is_supported = |fact: &str| {
         RULES
             .iter()

@@ -43,7 +43,7 @@ const PARTS: [(&str, Part); 7] = [
 ];
 
 /// Returns a line for each part of the rule that the run's story breaks.
-pub fn objections(record: &Record) -> Vec<String> {
+pub(crate) fn objections(record: &Record) -> Vec<String> {
     let source = &record.results["story"];
     let Some(headline) = source["headline"].as_str() else {
         return Vec::new();
@@ -102,7 +102,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns the times such as `1.204 s` in a text, in milliseconds.
-pub fn times_in(text: &str) -> Vec<f64> {
+pub(crate) fn times_in(text: &str) -> Vec<f64> {
     let parts = Vec::from_iter(text.split(' '));
     parts
         .windows(2)

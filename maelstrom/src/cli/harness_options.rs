@@ -48,7 +48,10 @@ pub(super) struct HarnessOptions {
 impl HarnessOptions {
     /// Returns the user's preferences for running the tests. `benches` lists the test harnesses to use (Eddy in real
     /// time, Eddy in simulation, or Maelstrom). An empty list selects the default harness.
-    pub fn run_preferences(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
+    pub(super) fn run_preferences(
+        &self,
+        benches: impl IntoIterator<Item = Bench>,
+    ) -> RunPreferences {
         RunPreferences {
             benches: benches.into_iter().collect(),
             max_concurrent_runs: self.jobs,
@@ -58,7 +61,7 @@ impl HarnessOptions {
 
     /// Returns whether the user set `--jobs`, `--topology` or `--init-timeout`. These options control how tests
     /// execute, so they have no effect when `eddy rank` only shows stored results.
-    pub fn has_execution_options(&self) -> bool {
+    pub(super) fn has_execution_options(&self) -> bool {
         self.jobs.is_some() || self.topology.is_some() || self.init_timeout.is_some()
     }
 
@@ -68,7 +71,7 @@ impl HarnessOptions {
     /// # Errors
     ///
     /// Returns an error if `--topology` is set but no task's workload has that option.
-    pub fn apply(&self, tasks: Vec<Task>, workbench: &Workbench) -> Result<Vec<Task>> {
+    pub(super) fn apply(&self, tasks: Vec<Task>, workbench: &Workbench) -> Result<Vec<Task>> {
         let has_topology = |task: &Task| {
             let workload = workbench.workloads.find(task.config.workload());
             workload.is_ok_and(|workload| has_option(&workload, TOPOLOGY_OPTION))

@@ -29,7 +29,7 @@ pub(crate) enum Hosts {
 impl Hosts {
     /// Returns the hosts that a server should accept. `name` is the server's configured host name, and `address` is the
     /// address that it is bound to.
-    pub fn for_server(name: &str, address: SocketAddr) -> Hosts {
+    pub(crate) fn for_server(name: &str, address: SocketAddr) -> Hosts {
         if address.ip().is_loopback() {
             Hosts::Local(name.to_owned())
         } else {
@@ -38,7 +38,7 @@ impl Hosts {
     }
 
     /// Returns whether `host` is accepted. `host` may include a port.
-    pub fn accepts(&self, host: &str) -> bool {
+    pub(crate) fn accepts(&self, host: &str) -> bool {
         if host.contains('@') {
             return false;
         }
@@ -64,7 +64,7 @@ impl Hosts {
     /// # Errors
     ///
     /// Returns a 403 response if the check fails.
-    pub fn admit(&self, request: &Request<()>) -> Result<(), Response> {
+    pub(crate) fn admit(&self, request: &Request<()>) -> Result<(), Response> {
         let mut hosts = request.headers().get_all(HOST).into_iter();
         match (hosts.next().map(|host| host.to_str()), hosts.next()) {
             (Some(Ok(host)), None) if self.accepts(host) => Ok(()),

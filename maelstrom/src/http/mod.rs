@@ -72,7 +72,7 @@ pub(crate) struct Response(hyper::Response<Body>);
 
 impl Response {
     /// Returns a successful response with this content type and body.
-    pub fn with_body(content_type: &str, body: impl Into<Bytes>) -> Response {
+    pub(crate) fn with_body(content_type: &str, body: impl Into<Bytes>) -> Response {
         Response(hyper::Response::new(Body::Full(body.into())))
             .with_header(CONTENT_TYPE, content_type)
             .with_header(CACHE_CONTROL, "no-cache")
@@ -81,7 +81,7 @@ impl Response {
     }
 
     /// Returns a stream of server-sent events.
-    pub fn event_stream(events: impl Events + 'static) -> Response {
+    pub(crate) fn event_stream(events: impl Events + 'static) -> Response {
         let mut response = Response::with_body("text/event-stream", "")
             .with_header(CACHE_CONTROL, "no-store")
             .with_header(CONNECTION, "close");
@@ -89,41 +89,41 @@ impl Response {
         response
     }
 
-    pub fn text(text: String) -> Response {
+    pub(crate) fn text(text: String) -> Response {
         Response::with_body(TEXT, text)
     }
 
-    pub fn html(page: String) -> Response {
+    pub(crate) fn html(page: String) -> Response {
         Response::with_body(HTML, page)
     }
 
     /// Returns a plain-text error response with this status and reason.
-    pub fn text_error(status: u16, reason: &str) -> Response {
+    pub(crate) fn text_error(status: u16, reason: &str) -> Response {
         Response::with_body(TEXT, reason.to_owned()).with_status(status)
     }
 
     /// Redirects to `address` with a slash appended. Relative links in a directory page need that trailing slash.
-    pub fn redirect_with_slash(address: &str) -> Response {
+    pub(crate) fn redirect_with_slash(address: &str) -> Response {
         let response = Response::text_error(301, "The address must end with a slash.");
         response.with_header(LOCATION, &format!("{address}/"))
     }
 
     /// Returns a 405 response that lists the allowed methods.
-    pub fn method_not_allowed(methods: &str) -> Response {
+    pub(crate) fn method_not_allowed(methods: &str) -> Response {
         let reason = format!("This address supports {methods} only.");
         Response::text_error(405, &reason).with_header(ALLOW, methods)
     }
 
-    pub fn json(status: u16, body: &Json) -> Response {
+    pub(crate) fn json(status: u16, body: &Json) -> Response {
         Response::with_body("application/json", format!("{body}\n")).with_status(status)
     }
 
     /// Returns a JSON error response for API clients.
-    pub fn json_error(status: u16, reason: &str) -> Response {
+    pub(crate) fn json_error(status: u16, reason: &str) -> Response {
         Response::json(status, &json!({ "error": reason }))
     }
 
-    pub fn status(&self) -> u16 {
+    pub(crate) fn status(&self) -> u16 {
         self.0.status().as_u16()
     }
 
@@ -161,7 +161,7 @@ impl Server {
     /// # Errors
     ///
     /// Returns an error if the address does not exist or the port is in use.
-    pub fn listen(host: &str, port: u16) -> anyhow::Result<Server> {
+    pub(crate) fn listen(host: &str, port: u16) -> anyhow::Result<Server> {
         let runtime = runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
@@ -172,12 +172,12 @@ impl Server {
     }
 
     /// Returns the address that the server listens on.
-    pub fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.listener.local_addr().expect("the socket listens")
     }
 
     /// Serves requests until the program exits.
-    pub fn run(&self, site: impl Site) {
+    pub(crate) fn run(&self, site: impl Site) {
         self.runtime.block_on(self.accept(Arc::new(site)));
     }
 

@@ -24,7 +24,7 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    pub fn new(stream: TcpStream) -> io::Result<Socket> {
+    pub(super) fn new(stream: TcpStream) -> io::Result<Socket> {
         stream.set_nodelay(true)?;
         let idle_timer = Box::pin(sleep(IDLE_TIMEOUT));
         Ok(Socket { stream, idle_timer })
@@ -32,7 +32,7 @@ impl Socket {
 
     /// Closes the connection. Closing a socket with unread input could make the client lose the response, so this
     /// method first discards the remaining input for up to `CLOSE_TIMEOUT`.
-    pub async fn close(mut self) {
+    pub(super) async fn close(mut self) {
         // An error means that the client has disconnected, or that hyper has already shut the socket down.
         let _ = self.stream.shutdown().await;
         let _ = timeout(CLOSE_TIMEOUT, copy(&mut self.stream, &mut sink())).await;

@@ -7,11 +7,11 @@ use std::thread;
 use super::*;
 
 impl Response {
-    pub fn header(&self, name: &str) -> &str {
+    pub(crate) fn header(&self, name: &str) -> &str {
         self.0.headers()[name].to_str().unwrap()
     }
 
-    pub fn body(&self) -> &[u8] {
+    pub(crate) fn body(&self) -> &[u8] {
         match self.0.body() {
             Body::Full(body) => body,
             Body::Events(_) => panic!("an event stream has no fixed body"),

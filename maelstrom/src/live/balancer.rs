@@ -14,7 +14,7 @@ pub(super) struct Balancer {
 }
 
 impl Balancer {
-    pub fn new(node_count: usize) -> Balancer {
+    pub(super) fn new(node_count: usize) -> Balancer {
         Balancer {
             next_node: 0,
             avoid_until: vec![None; node_count],
@@ -22,7 +22,11 @@ impl Balancer {
     }
 
     /// Returns the running nodes in order of preference. Nodes that recently timed out come last.
-    pub fn candidates(&mut self, now: Instant, is_alive: impl Fn(usize) -> bool) -> Vec<usize> {
+    pub(super) fn candidates(
+        &mut self,
+        now: Instant,
+        is_alive: impl Fn(usize) -> bool,
+    ) -> Vec<usize> {
         let node_count = self.avoid_until.len();
         let order = (0..node_count).map(|offset| (self.next_node + offset) % node_count);
         let mut candidates: Vec<usize> = order.filter(|&node| is_alive(node)).collect();
@@ -34,7 +38,7 @@ impl Balancer {
     }
 
     /// Records the outcome of a request to a node. `has_replied` is `false` if the request timed out.
-    pub fn record_outcome(&mut self, node: usize, has_replied: bool, now: Instant) {
+    pub(super) fn record_outcome(&mut self, node: usize, has_replied: bool, now: Instant) {
         self.avoid_until[node] = (!has_replied).then(|| now + AVOID_DURATION);
     }
 }

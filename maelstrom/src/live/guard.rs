@@ -16,7 +16,7 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    pub fn new(address: SocketAddr) -> Guard {
+    pub(super) fn new(address: SocketAddr) -> Guard {
         let port = address.port();
         let (Seed(first_half), Seed(second_half)) = (Seed::from_entropy(), Seed::from_entropy());
         Guard {
@@ -26,7 +26,7 @@ impl Guard {
     }
 
     /// Returns the base URL of all requests, without a trailing slash.
-    pub fn base_url(&self) -> String {
+    pub(super) fn base_url(&self) -> String {
         format!("http://127.0.0.1:{}/{}", self.port, self.token)
     }
 
@@ -35,7 +35,7 @@ impl Guard {
     /// # Errors
     ///
     /// If the request is not allowed, returns an error response that explains why.
-    pub fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
+    pub(super) fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         let header_values = |name: &str| {
             let headers_with_name = request.headers().get_all(name).into_iter();
             // A header value that is not valid text becomes empty, and so never matches this server.

@@ -33,19 +33,19 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    pub fn record_invocation(&mut self, at: Duration) {
+    pub(super) fn record_invocation(&mut self, at: Duration) {
         self.invocation_count += 1;
         self.recent_invocations.push_back(at);
     }
 
-    pub fn record_completion(&mut self, at: Duration, kind: Kind, latency: Duration) {
+    pub(super) fn record_completion(&mut self, at: Duration, kind: Kind, latency: Duration) {
         *self.completion_counts.entry(kind).or_default() += 1;
         let latency = (kind == Kind::Ok).then_some(latency);
         self.recent_completions.push_back((at, latency));
     }
 
     /// Counts a message between servers.
-    pub fn record_message(&mut self, at: Duration) {
+    pub(super) fn record_message(&mut self, at: Duration) {
         self.message_count += 1;
         match self.recent_messages.back_mut() {
             Some((bucket_start, count)) if at < *bucket_start + MESSAGE_BUCKET_LENGTH => {
@@ -56,7 +56,7 @@ impl Metrics {
     }
 
     /// Returns the current metrics. `now` is the time since the start of the run.
-    pub fn snapshot(&mut self, now: Duration) -> Json {
+    pub(super) fn snapshot(&mut self, now: Duration) -> Json {
         let window_start = now.saturating_sub(LATENCY_AND_MESSAGE_WINDOW);
         drop_old_entries(&mut self.recent_invocations, |at| *at < window_start);
         drop_old_entries(&mut self.recent_completions, |(at, _)| *at < window_start);

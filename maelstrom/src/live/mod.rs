@@ -78,7 +78,7 @@ impl Live {
     /// # Errors
     ///
     /// Returns an error if the port is in use.
-    pub fn start(
+    pub(crate) fn start(
         workload: &AnyWorkload,
         settings: &Settings,
         port: u16,
@@ -104,18 +104,18 @@ impl Live {
     }
 
     /// Returns the URL of the cluster's web page. All other URLs of the cluster are relative to it.
-    pub fn page_url(&self) -> String {
+    pub(crate) fn page_url(&self) -> String {
         self.guard.base_url()
     }
 
     /// Registers the run's directory, and a function that wakes the run.
-    pub fn attach_run(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
+    pub(crate) fn attach_run(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
         // `set` cannot fail, because a cluster has only one run.
         let _ = self.run.set((directory.to_owned(), Box::new(wake)));
     }
 
     /// Sends the final verdict to the open pages, and closes their streams.
-    pub fn publish_final_verdict(&self, verdict: Json) {
+    pub(crate) fn publish_final_verdict(&self, verdict: Json) {
         let mut state = self.state();
         state.verdict = verdict;
         state.is_over = true;

@@ -78,7 +78,7 @@ pub(super) struct Changes {
 }
 
 impl State {
-    pub fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
+    pub(super) fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
         State {
             tracker: tracker::for_workload(&workload, &settings),
             request_rate: workload.traffic(&settings),
@@ -101,7 +101,7 @@ impl State {
     }
 
     /// Returns the elapsed time of the run, extrapolated from the latest clock report.
-    pub fn elapsed_time(&self, now: Instant) -> Duration {
+    fn elapsed_time(&self, now: Instant) -> Duration {
         let (reported_time, reported_at) = self.clock_report;
         let time_since_report = now
             .saturating_duration_since(reported_at)
@@ -111,7 +111,7 @@ impl State {
     }
 
     /// Applies updates from the run, and returns the changes to send to the page.
-    pub fn apply(&mut self, updates: Updates) -> Changes {
+    pub(super) fn apply(&mut self, updates: Updates) -> Changes {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
             stride: sampling_stride(lines.len() as u64),
@@ -231,20 +231,20 @@ impl State {
     }
 
     /// Returns the indices of the running nodes, in the load balancer's order of preference for the next request.
-    pub fn candidate_nodes(&mut self, now: Instant) -> Vec<usize> {
+    pub(super) fn candidate_nodes(&mut self, now: Instant) -> Vec<usize> {
         let status = |node: usize| faults::node_status(&self.faults, &self.settings.nodes[node]);
         self.balancer
             .candidates(now, |node| status(node) == "running")
     }
 
     /// Returns the commands executed so far, one per line.
-    pub fn commands_as_text(&self) -> String {
+    pub(super) fn commands_as_text(&self) -> String {
         let lines = self.commands.iter().map(ScheduledCommand::to_line);
         lines.map(|line| line + "\n").collect()
     }
 
     /// Returns the whole state as JSON, for the page and for `GET /state`.
-    pub fn summary(&mut self, now: Instant) -> Json {
+    pub(super) fn summary(&mut self, now: Instant) -> Json {
         let now = self.elapsed_time(now);
         let mut nodes = serde_json::Map::new();
         for node in &self.settings.nodes {
@@ -284,7 +284,7 @@ fn sampling_stride(log_bytes: u64) -> u64 {
 
 impl Changes {
     /// Returns the payload of a server-sent event: the result of `State::summary`, extended with these changes.
-    pub fn into_event(self, mut summary: Json) -> Json {
+    pub(super) fn into_event(self, mut summary: Json) -> Json {
         summary["messages"] = self.messages.into();
         summary["ended"] = self.message_outcomes.into();
         summary["operations"] = self.operations.into();

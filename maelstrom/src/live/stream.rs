@@ -44,19 +44,19 @@ impl Stream {
         self.0.lock().expect("reading a stream does not panic")
     }
 
-    pub fn has_readers(&self) -> bool {
+    pub(super) fn has_readers(&self) -> bool {
         self.lock().reader_count > 0
     }
 
     /// Returns whether the stream has a reader now, or had one within the last `RECONNECT_WINDOW`.
-    pub fn has_recent_readers(&self) -> bool {
+    pub(super) fn has_recent_readers(&self) -> bool {
         let buffer = self.lock();
         let is_recent = |last_disconnect_at| now() < last_disconnect_at + RECONNECT_WINDOW;
         buffer.reader_count > 0 || buffer.last_disconnect_at.is_some_and(is_recent)
     }
 
     /// Appends an event. `payload` must be JSON without line breaks.
-    pub fn push(&self, payload: &str) {
+    pub(super) fn push(&self, payload: &str) {
         let mut buffer = self.lock();
         let event = format!("id: {}\ndata: {payload}\n\n", buffer.next_id());
         buffer.events.push_back(event.into());
@@ -68,7 +68,7 @@ impl Stream {
     }
 
     /// Closes the stream. Readers still receive the buffered events.
-    pub fn close(&self) {
+    pub(super) fn close(&self) {
         let mut buffer = self.lock();
         buffer.is_closed = true;
         buffer.wakers.drain(..).for_each(Waker::wake);
@@ -76,7 +76,7 @@ impl Stream {
 
     /// Returns a reader that resumes after the event `last_id`. If `last_id` is `None`, the reader receives only future
     /// events.
-    pub fn subscribe(self: &Arc<Stream>, last_id: Option<u64>) -> Reader {
+    pub(super) fn subscribe(self: &Arc<Stream>, last_id: Option<u64>) -> Reader {
         let mut buffer = self.lock();
         buffer.reader_count += 1;
         let next_id = last_id.map_or(buffer.next_id(), |last_id| {

@@ -44,7 +44,7 @@ impl Reporter {
     }
 
     /// Wraps the message log file, so that everything written to the file is also added to the queue.
-    pub fn tee_message_log(&self, file: impl Write + 'static) -> impl Write + 'static {
+    pub(crate) fn tee_message_log(&self, file: impl Write + 'static) -> impl Write + 'static {
         MessageTee {
             file: BufWriter::new(file),
             flushed_at: now(),

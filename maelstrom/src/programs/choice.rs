@@ -24,7 +24,7 @@ pub(super) struct Challenge {
 }
 
 impl Challenge {
-    pub fn for_suite(suite: &Suite) -> Challenge {
+    pub(super) fn for_suite(suite: &Suite) -> Challenge {
         // The first lookup key is the challenge's name, such as `3d`.
         let mut key_chars = list::lookup_keys(suite)[0].chars();
         let number = key_chars.next().and_then(|digit| digit.to_digit(10));

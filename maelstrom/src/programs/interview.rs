@@ -31,7 +31,7 @@ pub(crate) struct Terminal<'a> {
 
 impl Terminal<'_> {
     /// Returns a terminal that reads from stdin and writes to stderr, or `None` if either stream is redirected.
-    pub fn if_interactive() -> Option<Terminal<'static>> {
+    pub(crate) fn if_interactive() -> Option<Terminal<'static>> {
         (io::stdin().is_terminal() && io::stderr().is_terminal()).then(|| Terminal {
             input: Box::new(io::stdin().lock()),
             output: Box::new(io::stderr()),

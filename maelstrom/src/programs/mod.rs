@@ -108,7 +108,7 @@ impl Programs {
     ///
     /// Returns an error if the directory does not exist, if the configuration is invalid, or if a configured program
     /// cannot run.
-    pub fn open(
+    pub(crate) fn open(
         directory: &Path,
         config_path: Option<&Path>,
         init_timeout: Option<Duration>,
@@ -143,7 +143,11 @@ impl Programs {
     /// # Errors
     ///
     /// Returns an error if no challenge has a program, or if the only file for a challenge is not executable.
-    pub fn select(mut self, suites: &[Suite], terminal: Option<Terminal<'_>>) -> Result<Selection> {
+    pub(crate) fn select(
+        mut self,
+        suites: &[Suite],
+        terminal: Option<Terminal<'_>>,
+    ) -> Result<Selection> {
         if self
             .unconfigured_suites(suites)
             .any(|suite| self.best_matches(suite).is_empty())
@@ -180,7 +184,7 @@ impl Programs {
     }
 
     /// Returns whether `scorecard.toml` names a program for a suite.
-    pub fn has_entry(&self, suite: &Suite) -> bool {
+    pub(crate) fn has_entry(&self, suite: &Suite) -> bool {
         self.configured_program(suite).is_some()
     }
 

@@ -106,7 +106,7 @@ pub(super) struct ProgramName {
 }
 
 impl ProgramName {
-    pub fn from_path(path: &Path) -> ProgramName {
+    pub(super) fn from_path(path: &Path) -> ProgramName {
         let file = path.file_name().unwrap_or_default().to_string_lossy();
         let (stem, extension) = match file.rsplit_once('.') {
             Some(("a", "out")) => ("out", None),
@@ -135,7 +135,7 @@ impl ProgramName {
     }
 
     /// Returns whether any of `words` appears in the file stem or equals the extension.
-    pub fn has_word(&self, words: &[&str]) -> bool {
+    pub(super) fn has_word(&self, words: &[&str]) -> bool {
         self.stem().contains_any(words)
             || self
                 .extension
@@ -144,17 +144,17 @@ impl ProgramName {
     }
 
     /// Returns whether the file name without its extension equals `word`.
-    pub fn has_stem(&self, word: &str) -> bool {
+    pub(super) fn has_stem(&self, word: &str) -> bool {
         self.stem().0 == [word]
     }
 
     /// Returns the Maelstrom workload that the path names, if that workload is not among Fly.io's challenges.
-    pub fn other_workload(&self) -> Option<&'static str> {
+    pub(super) fn other_workload(&self) -> Option<&'static str> {
         self.components.iter().find_map(Words::other_workload)
     }
 
     /// Returns whether the name of any parent directory is in `directories`.
-    pub fn is_in_directory(&self, directories: &[&str]) -> bool {
+    pub(super) fn is_in_directory(&self, directories: &[&str]) -> bool {
         self.components[1..]
             .iter()
             .any(|directory| directory.0.len() == 1 && directory.contains_any(directories))
@@ -162,14 +162,14 @@ impl ProgramName {
 
     /// Returns whether this file takes precedence over `other`. A file in the repository root takes precedence over a
     /// file with the same stem in a subdirectory. For example, `maelstrom-echo` shadows `old/maelstrom-echo`.
-    pub fn shadows(&self, other: &ProgramName) -> bool {
+    pub(super) fn shadows(&self, other: &ProgramName) -> bool {
         self.components.len() == 1 && other.components.len() > 1 && self.stem() == other.stem()
     }
 
     /// Infers what the program is for. If the path contains both a workload name and a challenge number, the workload
     /// name takes precedence. The purpose is unknown if the path contains workload names from two different challenges,
     /// as `kafka/target/debug/echo` does.
-    pub fn purpose(&self) -> Purpose {
+    pub(super) fn purpose(&self) -> Purpose {
         let innermost_workload = self.components.iter().find(|words| {
             words.is_other_workload() || words.challenge_from_workload_name().is_some()
         });
@@ -209,7 +209,7 @@ impl ProgramName {
             .find_map(|words| words.part(number))
     }
 
-    pub fn confidence(&self) -> Confidence {
+    pub(super) fn confidence(&self) -> Confidence {
         if self.stem().is_certain() {
             return Confidence::Certain;
         }

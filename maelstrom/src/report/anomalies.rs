@@ -20,7 +20,7 @@ const MISTAKE_PREFIX: &str = "Usual mistake: ";
 
 /// An anomaly that a checker can report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Anomaly {
+pub(super) struct Anomaly {
     /// The anomaly's names. The first is the name that checkers report, and the rest are aliases.
     names: Vec<&'static str>,
     /// What the anomaly means, in complete sentences.
@@ -89,7 +89,7 @@ impl Anomaly {
     }
 
     /// Returns the name that checkers report.
-    pub fn name(&self) -> &'static str {
+    pub(super) fn name(&self) -> &'static str {
         self.names[0]
     }
 }
@@ -133,7 +133,7 @@ section:target { outline: 2px solid var(--link); outline-offset: 6px; border-rad
 }
 
 /// Returns the anomaly names that are similar to `name`, most similar first.
-pub fn similar_names(name: &str) -> Vec<&'static str> {
+pub(crate) fn similar_names(name: &str) -> Vec<&'static str> {
     let anomalies = GROUPS.iter().flat_map(|group| &group.anomalies);
     similar(
         name,
@@ -142,7 +142,7 @@ pub fn similar_names(name: &str) -> Vec<&'static str> {
 }
 
 /// Formats the catalog as plain text. If `name` is given, only the anomalies with that name or alias are included.
-pub fn format_as_text(name: Option<&str>) -> String {
+pub(crate) fn format_as_text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {
         let is_wanted = |anomaly: &&Anomaly| name.is_none_or(|name| anomaly.names.contains(&name));

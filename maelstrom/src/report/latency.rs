@@ -50,7 +50,7 @@ pub(super) struct Timings<'a> {
 
 impl<'a> Timings<'a> {
     /// Collects the timings of a history.
-    pub fn from_history(history: &'a History) -> Timings<'a> {
+    pub(super) fn from_history(history: &'a History) -> Timings<'a> {
         let by_function = timings(history);
         let end = history.end();
         let scale = Scale::log(
@@ -68,7 +68,7 @@ impl<'a> Timings<'a> {
 
     /// Groups the operations by function and outcome. Returns a plot series and the timings for each group. The series
     /// has only a name and a style, and the caller adds the points.
-    pub fn by_function_and_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
+    pub(super) fn by_function_and_outcome(&self) -> impl Iterator<Item = (Series, Vec<&Timing>)> {
         let series = OUTCOMES.into_iter().flat_map(|(outcome, color)| {
             let functions = self.by_function.iter().enumerate();
             functions.map(move |(shape_index, (f, function_timings))| {

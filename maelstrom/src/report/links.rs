@@ -26,7 +26,7 @@ pub(super) struct Links<'a> {
 }
 
 impl<'a> Links<'a> {
-    pub fn new(history: &'a History, table: Option<&'a MessageTable>) -> Links<'a> {
+    pub(super) fn new(history: &'a History, table: Option<&'a MessageTable>) -> Links<'a> {
         let endpoints = table.map(|table| table.endpoints_by_process(history));
         let [client_by_process, node_by_process] = endpoints.unwrap_or_default();
         Links {
@@ -38,7 +38,7 @@ impl<'a> Links<'a> {
     }
 
     /// Returns whether the run's report includes the page `messages.html`.
-    pub fn has_messages(&self) -> bool {
+    pub(super) fn has_messages(&self) -> bool {
         self.table.is_some()
     }
 
@@ -48,14 +48,14 @@ impl<'a> Links<'a> {
     }
 
     /// Returns the URL of an operation in the timeline, or `None` if there is no such operation.
-    pub fn timeline_url(&self, index: usize) -> Option<String> {
+    pub(super) fn timeline_url(&self, index: usize) -> Option<String> {
         let operation = self.history.get(index).filter(|op| op.is_client())?;
         let invocation = self.history.invocation(operation).unwrap_or(operation);
         Some(format!("timeline.html#i{}", invocation.index))
     }
 
     /// Renders `text` as HTML, and turns each mention of an operation, a node or a time into a link.
-    pub fn linkify(&self, text: &str) -> Markup {
+    pub(super) fn linkify(&self, text: &str) -> Markup {
         html! { @for part in parts(text) { (self.render_part(part)) } }
     }
 

@@ -20,7 +20,7 @@ const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 ///
 /// Returns an error if Maelstrom's files cannot be renamed, or if the run's record (its stored options) cannot be read.
 /// In either case, no page is written.
-pub fn write_maelstrom_report(
+pub(crate) fn write_maelstrom_report(
     run: &RunDirectory,
     workload: &dyn Workload,
     mut analysis: Analysis,

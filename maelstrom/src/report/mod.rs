@@ -15,7 +15,7 @@
 //!
 //! The pages work offline and need only a browser.
 
-pub mod anomalies;
+pub(crate) mod anomalies;
 mod browse;
 mod builds;
 mod charts;
@@ -44,15 +44,15 @@ use std::thread;
 
 use anyhow::{Context, Result};
 
-pub use browse::StoreBrowser;
+pub(crate) use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
-pub use builds::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
-pub use compare::Comparison;
+pub(crate) use builds::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
+pub(crate) use compare::Comparison;
 use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::cluster::trace::{FaultInterval, Phase, fault_intervals};
 use eddy_harness::run::store::{NET_JOURNAL, RunDirectory, RunSummary};
 use eddy_inspect::recording::Recording;
-pub use maelstrom::write_maelstrom_report;
+pub(crate) use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
 
 use self::latency::Timings;
@@ -105,7 +105,7 @@ pub fn write(
 ///
 /// `pending_files` names files that the caller is still writing. The pages link to those files even if they do not
 /// exist yet.
-pub fn write_pages(
+pub(crate) fn write_pages(
     directory: &Path,
     summary: &RunSummary<'_>,
     trace: &RunTrace,
@@ -305,7 +305,7 @@ fn warn_on_write_error(warnings: &mut Vec<String>, write_result: Result<()>) -> 
 /// Adds the `perf` and `timeline` entries to the results, as Maelstrom does. Each `*_error` argument says why the
 /// corresponding report could not be written, or is `None` if it was written. A missing report does not make the run
 /// invalid.
-pub fn record_report_status(
+pub(crate) fn record_report_status(
     results: &mut Results,
     latency_error: Option<String>,
     rate_error: Option<String>,

@@ -16,7 +16,7 @@ use crate::suite::Suite;
 
 /// The conclusion that a set of runs supports about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Assessment {
+pub(crate) enum Assessment {
     /// Every run is correct and within Fly.io's limits.
     Solved,
     /// At least one run is incorrect or exceeds a limit. Contains the reason.
@@ -27,7 +27,7 @@ pub enum Assessment {
 
 impl Assessment {
     /// Assesses the runs of a suite.
-    pub fn from_runs(suite: &Suite, runs: &[RunResult]) -> Assessment {
+    pub(crate) fn from_runs(suite: &Suite, runs: &[RunResult]) -> Assessment {
         let bug_reasons: Vec<String> = runs.iter().filter_map(RunResult::bug_reason).collect();
         if let Some(first_reason) = bug_reasons.first() {
             return Assessment::NotSolved(match runs.len() {
@@ -93,7 +93,7 @@ impl Assessment {
     }
 
     /// Returns a short label for the assessment, such as `not solved`.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Assessment::Solved => "solved",
             Assessment::NotSolved(_) => "not solved",
@@ -102,7 +102,7 @@ impl Assessment {
     }
 
     /// Returns the reason for the assessment, or `None` if the assessment is `Solved`.
-    pub fn reason(&self) -> Option<&str> {
+    pub(crate) fn reason(&self) -> Option<&str> {
         match self {
             Assessment::Solved => None,
             Assessment::NotSolved(reason) | Assessment::Inconclusive(reason) => Some(reason),

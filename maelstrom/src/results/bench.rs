@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// A test harness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Bench {
+pub(crate) enum Bench {
     /// Eddy in virtual time: fast, and the same results every time (Linux on x86-64 or aarch64)
     Simulated,
     /// Eddy in real time
@@ -17,7 +17,7 @@ pub enum Bench {
 
 impl Bench {
     /// Returns the name that is used in tables, in JSON, and as the argument of `--bench`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Bench::Simulated => "simulated",
             Bench::Eddy => "eddy",
@@ -26,7 +26,7 @@ impl Bench {
     }
 
     /// Returns a phrase that says where a test ran, such as `in simulation`.
-    pub fn phrase(self) -> &'static str {
+    pub(crate) fn phrase(self) -> &'static str {
         match self {
             Bench::Simulated => "in simulation",
             Bench::Eddy => "in real time",

@@ -5,11 +5,11 @@ use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role}
 use super::{Metric, RunResult};
 
 /// The note below a table in which bytes/op is missing.
-pub const MISSING_BYTES_NOTE: &str =
+pub(crate) const MISSING_BYTES_NOTE: &str =
     "bytes/op is unknown for a run with a message over 16 KiB or an incomplete message log.";
 
 /// Returns the metric for the bytes of JSON body per operation, in the messages that msgs/op counts.
-pub fn bytes_per_op() -> Metric {
+pub(crate) fn bytes_per_op() -> Metric {
     Metric::Workload("bytes/op".to_owned())
 }
 
@@ -27,7 +27,7 @@ fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow>
 }
 
 /// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.
-pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
+pub(crate) fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
     if operations == 0 || messages.is_truncated() {
         return None;
     }
@@ -43,7 +43,10 @@ pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Optio
 
 impl RunResult {
     /// Adds [`bytes_per_op`] to the metrics. `read_messages` is called only if the run has metrics.
-    pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
+    pub(crate) fn with_bytes(
+        mut self,
+        read_messages: impl FnOnce() -> Option<MessageTable>,
+    ) -> RunResult {
         if let Some(metrics) = &mut self.metrics
             && let Some(messages) = read_messages()
             && let Some(bytes) = measure_bytes_per_op(&messages, metrics.operations)

@@ -11,7 +11,7 @@ use crate::history::History;
 
 impl RunResult {
     /// Like [`from_results`](RunResult::from_results), with the exchange and the stacks that explain the run.
-    pub fn with_evidence(
+    pub(crate) fn with_evidence(
         results: &Results,
         history: &History,
         warnings: &[Warning],
@@ -68,7 +68,7 @@ fn add_cause_to_warning(warnings: &mut [Warning], diagnosis: &Explanation) -> bo
 
 /// Returns the exchange, the outcome of any replays, and the facts. If there are stacks to show,
 /// the remark that no cause was found is omitted.
-pub fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> {
+pub(crate) fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> {
     let mut lines = results.event_lines();
     if let Some(diagnosis) = results.diagnosis()
         && (diagnosis.evidence != Some(Evidence::NoCause) || stacks.lines().is_empty())

@@ -17,13 +17,13 @@ const KINDS: [WarningKind; 5] = [
 ];
 
 /// Returns whether a warning suggests a handler that hangs, panics or sends a broken reply.
-pub fn is_handler_problem(warning: &Warning) -> bool {
+pub(crate) fn is_handler_problem(warning: &Warning) -> bool {
     KINDS.contains(&warning.kind)
 }
 
 /// Counts the handler problems of one or more runs, as in `8 unanswered requests and 2 stack traces on stderr`. Returns
 /// `None` if there are none.
-pub fn format_handler_problems<'a>(
+pub(crate) fn format_handler_problems<'a>(
     warnings: impl IntoIterator<Item = &'a Warning> + Clone,
     refusals: &[Refusals],
 ) -> Option<String> {

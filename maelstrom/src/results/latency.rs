@@ -7,21 +7,21 @@ use super::{Metric, RunResult, SuiteResult, format_metric_or_dash, never_seen_co
 use crate::workload::{Workload, Workloads};
 
 /// The cell of a connected latency, if some write never became visible.
-pub const NEVER: &str = "never";
+pub(crate) const NEVER: &str = "never";
 
 /// The note below a table that has such a cell.
-pub const NEVER_NOTE: &str = "never: some acknowledged writes never became visible.";
+pub(crate) const NEVER_NOTE: &str = "never: some acknowledged writes never became visible.";
 
 /// What a latency measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Latency {
+pub(crate) enum Latency {
     Reply,
     Stable,
     Connected,
 }
 
 impl Latency {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Latency::Reply => "reply",
             Latency::Stable => "stable",
@@ -30,12 +30,12 @@ impl Latency {
     }
 
     /// Returns the title above the columns of this latency.
-    pub fn title(self) -> String {
+    fn title(self) -> String {
         format!("{} ms", self.name())
     }
 
     /// Returns a phrase such as `reply latency: from a request to its reply`.
-    pub fn definition(self) -> String {
+    pub(crate) fn definition(self) -> String {
         let meaning = match self {
             Latency::Reply => "from a request to its reply",
             Latency::Stable => "until a value is in every read",
@@ -48,7 +48,7 @@ impl Latency {
 /// The latencies by which programs are compared in a test. If two results of one workload differ in this, the greater
 /// variant suits both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Latencies {
+pub(crate) enum Latencies {
     #[default]
     Reply,
     /// A node can reply at once and spread the write later, or keep reads fresh by replying late. Both prices are shown.
@@ -60,7 +60,7 @@ pub enum Latencies {
 }
 
 impl Latencies {
-    pub fn of_workload(workload: &dyn Workload, has_faults: bool) -> Latencies {
+    fn of_workload(workload: &dyn Workload, has_faults: bool) -> Latencies {
         if workload.stale_data().is_some() {
             Latencies::ReplyAndConnected
         } else if workload.sets().is_empty() {
@@ -73,7 +73,7 @@ impl Latencies {
     }
 
     /// Like [`of_workload`](Latencies::of_workload), for the name of a built-in workload.
-    pub fn of_workload_name(name: &str, has_faults: bool) -> Latencies {
+    pub(crate) fn of_workload_name(name: &str, has_faults: bool) -> Latencies {
         let workload = Workloads::default().find(name);
         workload.map_or(Latencies::Reply, |workload| {
             Latencies::of_workload(&*workload, has_faults)
@@ -81,7 +81,7 @@ impl Latencies {
     }
 
     /// Infers the latencies from the metrics of one run, whose workload or options may be unknown.
-    pub fn of_run(value: impl Fn(&Metric) -> Option<f64>) -> Latencies {
+    pub(crate) fn of_run(value: impl Fn(&Metric) -> Option<f64>) -> Latencies {
         let is_set = value(&Metric::Workload("stable-count".to_owned())).is_some();
         let has_stopped_clock = [Metric::Median, Metric::Max].iter().any(|metric| {
             value(&connected(metric)).is_some_and(|connected| Some(connected) != value(metric))
@@ -101,17 +101,17 @@ impl Latencies {
     }
 
     /// Returns the latencies for a table of several results of one workload.
-    pub fn of_results<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Latencies {
+    pub(crate) fn of_results<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Latencies {
         let latencies = results.into_iter().map(SuiteResult::latencies);
         latencies.max().unwrap_or_default()
     }
 
-    pub fn is_set(self) -> bool {
+    pub(crate) fn is_set(self) -> bool {
         matches!(self, Latencies::Stable | Latencies::Connected)
     }
 
     /// Returns the median and the maximum of each latency.
-    pub fn metrics(self) -> Vec<Metric> {
+    pub(crate) fn metrics(self) -> Vec<Metric> {
         let plain = [Metric::Median, Metric::Max];
         let connected = plain.each_ref().map(connected);
         match self {
@@ -122,13 +122,13 @@ impl Latencies {
     }
 
     /// Returns msgs/op, followed by the [latencies](Latencies::metrics).
-    pub fn main_metrics(self) -> Vec<Metric> {
+    pub(crate) fn main_metrics(self) -> Vec<Metric> {
         [vec![Metric::MsgsPerOp], self.metrics()].concat()
     }
 
     /// Returns the latencies that sum a program up. Most messages of a log and most writes to a register are never
     /// missed, so of their connected latency only the maximum says anything.
-    pub fn key_metrics(self) -> Vec<Metric> {
+    pub(crate) fn key_metrics(self) -> Vec<Metric> {
         match self {
             Latencies::ReplyAndConnected => {
                 vec![Metric::Median, Metric::Max, connected(&Metric::Max)]
@@ -138,7 +138,7 @@ impl Latencies {
     }
 
     /// Returns the two latencies that even the narrowest table shows.
-    pub fn essential_metrics(self) -> Vec<Metric> {
+    pub(crate) fn essential_metrics(self) -> Vec<Metric> {
         match self {
             Latencies::ReplyAndConnected => vec![Metric::Median, connected(&Metric::Max)],
             _ => self.metrics(),
@@ -146,7 +146,7 @@ impl Latencies {
     }
 
     /// Returns the latency of which `metric` is a quantile, if it is one.
-    pub fn latency_of(self, metric: &Metric) -> Option<Latency> {
+    pub(crate) fn latency_of(self, metric: &Metric) -> Option<Latency> {
         if metric.is_connected() {
             return Some(Latency::Connected);
         }
@@ -159,7 +159,7 @@ impl Latencies {
     }
 
     /// Returns each of `metrics` once. The latencies come last, with the quantiles of each next to each other.
-    pub fn columns(self, metrics: impl IntoIterator<Item = Metric>) -> Vec<Metric> {
+    pub(crate) fn columns(self, metrics: impl IntoIterator<Item = Metric>) -> Vec<Metric> {
         let mut columns = Vec::new();
         for metric in metrics {
             if !columns.contains(&metric) {
@@ -171,7 +171,7 @@ impl Latencies {
     }
 
     /// Returns the name of a metric that is unambiguous by itself, such as `reply max ms`.
-    pub fn label(self, metric: &Metric) -> String {
+    pub(crate) fn label(self, metric: &Metric) -> String {
         match self.latency_of(metric) {
             Some(latency) => format!("{} {}", latency.name(), metric.plain().name()),
             None => metric.name().to_owned(),
@@ -179,14 +179,14 @@ impl Latencies {
     }
 
     /// Returns the [title](crate::table::Table::with_titles) above the column of a metric. Only a latency has one.
-    pub fn title(self, metric: &Metric) -> String {
+    pub(crate) fn title(self, metric: &Metric) -> String {
         self.latency_of(metric)
             .map(Latency::title)
             .unwrap_or_default()
     }
 
     /// Returns the heading of a metric below its [title](Latencies::title), such as `max`.
-    pub fn heading(self, metric: &Metric) -> String {
+    pub(crate) fn heading(self, metric: &Metric) -> String {
         match self.latency_of(metric) {
             Some(_) => metric.plain().name().trim_end_matches(" ms").to_owned(),
             None => metric.name().to_owned(),
@@ -194,7 +194,7 @@ impl Latencies {
     }
 
     /// Returns a phrase such as `maximum connected latency`, or the name of a metric that is no latency.
-    pub fn phrase(self, metric: &Metric) -> String {
+    pub(crate) fn phrase(self, metric: &Metric) -> String {
         let Some(latency) = self.latency_of(metric) else {
             return metric.name().to_owned();
         };
@@ -206,7 +206,7 @@ impl Latencies {
     }
 
     /// Returns a sentence that defines each of the latencies.
-    pub fn legend(self) -> Vec<String> {
+    pub(crate) fn legend(self) -> Vec<String> {
         let mut latencies: Vec<Latency> = self
             .metrics()
             .iter()
@@ -226,7 +226,7 @@ fn connected(metric: &Metric) -> Metric {
 
 impl SuiteResult {
     /// Returns the latencies by which programs are compared in this test.
-    pub fn latencies(&self) -> Latencies {
+    pub(crate) fn latencies(&self) -> Latencies {
         let suite = &self.suite;
         let planned = suite
             .workload_name()
@@ -242,7 +242,7 @@ impl SuiteResult {
 
     /// Returns the metric to show in `column`. A set without faults shows its stable latency as the connected one,
     /// because the two are equal, and Fly.io's limits are on the stable one.
-    pub fn shown(&self, column: &Metric) -> Metric {
+    pub(crate) fn shown(&self, column: &Metric) -> Metric {
         let has_target = self.suite.targeted_metrics().contains(column);
         if self.latencies() == Latencies::Stable && !has_target {
             column.plain()
@@ -252,7 +252,7 @@ impl SuiteResult {
     }
 
     /// Reverses [`shown`](SuiteResult::shown) for a table that has `latencies`.
-    pub fn column_of(&self, metric: &Metric, latencies: Latencies) -> Metric {
+    pub(crate) fn column_of(&self, metric: &Metric, latencies: Latencies) -> Metric {
         metric
             .connected()
             .filter(|column| latencies == Latencies::Connected && self.shown(column) == *metric)
@@ -260,12 +260,12 @@ impl SuiteResult {
     }
 
     /// Returns whether some write of some run never became visible.
-    pub fn has_never_seen_writes(&self) -> bool {
+    pub(crate) fn has_never_seen_writes(&self) -> bool {
         self.worst(&never_seen_count()).is_some()
     }
 
     /// Formats a value of `metric` that was computed from these runs.
-    pub fn format(&self, metric: &Metric, value: Option<f64>) -> String {
+    pub(crate) fn format(&self, metric: &Metric, value: Option<f64>) -> String {
         if metric.is_connected() && self.has_never_seen_writes() {
             NEVER.to_owned()
         } else {
@@ -274,7 +274,7 @@ impl SuiteResult {
     }
 
     /// Formats the worst value of a metric.
-    pub fn format_worst(&self, metric: &Metric) -> String {
+    pub(crate) fn format_worst(&self, metric: &Metric) -> String {
         self.format(metric, self.worst(metric))
     }
 }

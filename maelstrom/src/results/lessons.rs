@@ -21,7 +21,7 @@ enum Symptom {
 }
 
 /// A section of a lesson.
-pub struct Section {
+pub(crate) struct Section {
     /// The start of the numbers of the challenges to which it applies, such as `3` or `3d`.
     challenge: &'static str,
     symptoms: &'static [Symptom],
@@ -117,7 +117,7 @@ const SECTIONS: &[Section] = &[
 ];
 
 /// Returns the section that teaches the failure of one of Fly.io's challenges, which `run` shows.
-pub fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'static Section> {
+pub(crate) fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'static Section> {
     let challenge = result.suite.challenge.as_ref()?;
     SECTIONS.iter().find(|section| {
         challenge.starts_with(section.challenge)

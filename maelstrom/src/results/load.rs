@@ -14,7 +14,7 @@ const FILE_NAME: &str = "load.json";
 
 /// A machine's load and core count.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
-pub struct MachineLoad {
+pub(crate) struct MachineLoad {
     /// The mean number of runnable threads.
     pub average: f64,
     /// The number of cores that this process may use.
@@ -34,27 +34,27 @@ impl MachineLoad {
     }
 
     /// Reads the load that is stored in a run's directory. Returns `None` if no load is stored.
-    pub fn read_from_run(directory: &Path) -> Option<MachineLoad> {
+    pub(crate) fn read_from_run(directory: &Path) -> Option<MachineLoad> {
         serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
     /// Stores the load in a run's directory. Errors are ignored, because the file is only used to
     /// warn about overload.
-    pub fn store(self, directory: &Path) {
+    pub(crate) fn store(self, directory: &Path) {
         let json = serde_json::json!(self);
         let _ = fs::write(directory.join(FILE_NAME), format!("{json}\n"));
     }
 
     /// Copies the stored load, if any, from one directory to another. Errors are ignored, as in
     /// [`MachineLoad::store`].
-    pub fn copy(from: &Path, to: &Path) {
+    pub(crate) fn copy(from: &Path, to: &Path) {
         if let Ok(bytes) = fs::read(from.join(FILE_NAME)) {
             let _ = fs::write(to.join(FILE_NAME), bytes);
         }
     }
 
     /// Returns whether there were more runnable threads than cores, on average.
-    pub fn is_overloaded(self) -> bool {
+    pub(crate) fn is_overloaded(self) -> bool {
         self.average > self.cores as f64
     }
 }

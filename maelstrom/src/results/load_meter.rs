@@ -25,7 +25,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Measures the load between the first and the last call of [`LoadMeter::mark`].
 #[derive(Default)]
-pub struct LoadMeter(Option<Sampler>);
+pub(crate) struct LoadMeter(Option<Sampler>);
 
 struct Sampler {
     /// The thread ends when this sender is dropped.
@@ -41,7 +41,7 @@ struct Sample {
 
 impl LoadMeter {
     /// Notes that the run is under way at this moment.
-    pub fn mark(&mut self) {
+    pub(crate) fn mark(&mut self) {
         match &mut self.0 {
             Some(sampler) => sampler.last_mark = Instant::now(),
             None => self.0 = Sampler::start(),
@@ -49,7 +49,7 @@ impl LoadMeter {
     }
 
     /// Returns the mean load, or `None` if the run never began or the system reports no load.
-    pub fn finish(self) -> Option<MachineLoad> {
+    pub(crate) fn finish(self) -> Option<MachineLoad> {
         let sampler = self.0?;
         drop(sampler.keep_alive);
         mean_load(&sampler.thread.join().ok()?, sampler.last_mark)

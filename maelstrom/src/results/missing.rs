@@ -7,7 +7,7 @@ use super::{Metric, Metrics};
 pub(super) const LATENCIES: [Metric; 4] = [Metric::Median, Metric::P95, Metric::P99, Metric::Max];
 
 /// Returns the number of acknowledged values that the final reads lack.
-pub fn lost_value_count(metrics: &Metrics) -> usize {
+pub(crate) fn lost_value_count(metrics: &Metrics) -> usize {
     let lost_count = metrics
         .values
         .get(&Metric::Workload("lost-count".to_owned()));
@@ -30,6 +30,6 @@ pub(super) fn without_misleading_latencies(mut metrics: Metrics) -> Metrics {
 }
 
 /// Returns the metric that a run has in place of its connected latencies, if some writes never became visible.
-pub fn never_seen_count() -> Metric {
+pub(crate) fn never_seen_count() -> Metric {
     Metric::Workload(NEVER_SEEN_COUNT.to_owned())
 }

@@ -28,27 +28,27 @@ mod suite;
 mod targets;
 mod warnings;
 
-pub use assessment::Assessment;
-pub use bench::Bench;
-pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
+pub(crate) use assessment::Assessment;
+pub(crate) use bench::Bench;
+pub(crate) use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
 pub use curve::ScaledReference;
-pub use eddy_harness::run::metrics::{Metric, Metrics};
-pub use evidence::evidence_lines;
-pub use handler_problems::{format_handler_problems, is_handler_problem};
-pub use latency::{Latencies, Latency, NEVER, NEVER_NOTE};
-pub use lessons::section_for;
-pub use load::MachineLoad;
-pub use load_meter::LoadMeter;
-pub use missing::{lost_value_count, never_seen_count};
+pub(crate) use eddy_harness::run::metrics::{Metric, Metrics};
+pub(crate) use evidence::evidence_lines;
+pub(crate) use handler_problems::{format_handler_problems, is_handler_problem};
+pub(crate) use latency::{Latencies, Latency, NEVER, NEVER_NOTE};
+pub(crate) use lessons::section_for;
+pub(crate) use load::MachineLoad;
+pub(crate) use load_meter::LoadMeter;
+pub(crate) use missing::{lost_value_count, never_seen_count};
 pub use reference::{Reference, ReferenceRun};
-pub use refusals::Refusals;
-pub use run::{
+pub(crate) use refusals::Refusals;
+pub(crate) use run::{
     RunResult, count_mismatches, first_statement, is_fatal_to_all_runs, is_valid_in_eddy,
 };
-pub use slowest_value::SlowestValue;
-pub use status::SuiteStatus;
-pub use suite::{SuiteResult, low_rate};
-pub use targets::{
+pub(crate) use slowest_value::SlowestValue;
+pub(crate) use status::SuiteStatus;
+pub(crate) use suite::{SuiteResult, low_rate};
+pub(crate) use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
 };
-pub use warnings::summarize_by_kind;
+pub(crate) use warnings::summarize_by_kind;

@@ -10,12 +10,12 @@ use crate::check::Verdict;
 
 impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
-    pub fn has_only_late_values(&self) -> bool {
+    pub(crate) fn has_only_late_values(&self) -> bool {
         matches!(self.ending(), Ending::Late | Ending::LateInSwarm)
     }
 
     /// Returns whether the run's [reason](RunResult::reason) states `warning`, or the cause of which it is a symptom.
-    pub fn reason_covers(&self, warning: &Warning) -> bool {
+    pub(crate) fn reason_covers(&self, warning: &Warning) -> bool {
         if self.covered_warnings.contains(&warning.kind) {
             return true;
         }
@@ -46,7 +46,7 @@ impl RunResult {
     }
 
     /// Returns one line that gives the reason for the run's ending.
-    pub fn reason(&self) -> String {
+    pub(crate) fn reason(&self) -> String {
         let ending = self.ending();
         if matches!(ending, Ending::Stuck | Ending::Anomaly)
             && let Some(reason) = self.describe_stall()

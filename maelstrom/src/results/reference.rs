@@ -60,7 +60,7 @@ pub struct ReferenceRun {
 impl Reference {
     /// Returns the results of all our programs for `suite`. The programs are in the order in which the lesson presents
     /// them.
-    pub fn for_suite(suite: &Suite) -> Vec<Reference> {
+    pub(crate) fn for_suite(suite: &Suite) -> Vec<Reference> {
         static ALL: LazyLock<Vec<Reference>> = LazyLock::new(|| {
             serde_json::from_str(REFERENCE_JSON)
                 .expect("reference.json is generated from this type")

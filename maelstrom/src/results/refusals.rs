@@ -26,13 +26,13 @@ const CODE_PREFIXES: [&str; 2] = [
 
 /// How many of a run's requests were refused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Refusals {
+pub(crate) struct Refusals {
     pub refused: usize,
     pub requests: usize,
 }
 
 impl Refusals {
-    pub fn count(history: &History) -> Refusals {
+    pub(crate) fn count(history: &History) -> Refusals {
         let mut refusals = Refusals::default();
         for (invocation, completion) in history.pairs() {
             // Kafka's `crash`, for example, is an operation without a request.
@@ -47,12 +47,12 @@ impl Refusals {
         refusals
     }
 
-    pub fn are_majority(self) -> bool {
+    pub(crate) fn are_majority(self) -> bool {
         2 * self.refused > self.requests
     }
 
     /// Returns the totals of `runs`, as in `440 refused requests out of 450`, if most requests of any run were refused.
-    pub fn describe(runs: &[Refusals]) -> Option<String> {
+    pub(crate) fn describe(runs: &[Refusals]) -> Option<String> {
         if !runs.iter().any(|run| run.are_majority()) {
             return None;
         }

@@ -29,7 +29,7 @@ const QUOTE_CHARS_MAX: usize = 600;
 /// The result of one run on Eddy (this test harness) or on Maelstrom. The result may come from a run that just finished
 /// or from the store. Eddy also has built-in results for its reference solutions.
 #[derive(Clone, Debug, Default)]
-pub struct RunResult {
+pub(crate) struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
     /// The verdict and the metrics, or `None` if the run aborted or was [excused](RunResult::excuse).
@@ -114,7 +114,7 @@ pub struct RunResult {
 
 impl RunResult {
     /// Creates a result that has only a verdict and metrics.
-    pub fn from_metrics(metrics: Metrics) -> RunResult {
+    pub(crate) fn from_metrics(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
             metrics: Some(without_misleading_latencies(metrics)),
@@ -123,7 +123,7 @@ impl RunResult {
     }
 
     /// Creates a result from the findings of the checkers and the warnings, without the evidence for them.
-    pub fn from_results(
+    pub(crate) fn from_results(
         results: &Results,
         history: &History,
         mut warnings: Vec<Warning>,
@@ -155,7 +155,7 @@ impl RunResult {
     }
 
     /// Creates the result of a run that aborted for this reason.
-    pub fn aborted(reason: String) -> RunResult {
+    pub(crate) fn aborted(reason: String) -> RunResult {
         RunResult {
             explanation: Some(reason),
             ..RunResult::default()
@@ -163,7 +163,7 @@ impl RunResult {
     }
 
     /// Creates the result of a run that aborted with this error.
-    pub fn from_failure(error: &anyhow::Error) -> RunResult {
+    pub(crate) fn from_failure(error: &anyhow::Error) -> RunResult {
         RunResult {
             breach: error.downcast_ref().cloned(),
             has_hung: error.is::<Hang>(),
@@ -174,7 +174,7 @@ impl RunResult {
 
     /// Replaces the run's verdict with an ending that does not blame the program: `NotSimulated`, `HarnessError` or
     /// `Overloaded`.
-    pub fn excuse(self, ending: Ending) -> RunResult {
+    pub(crate) fn excuse(self, ending: Ending) -> RunResult {
         RunResult {
             metrics: None,
             excused_as: Some(ending),
@@ -183,44 +183,44 @@ impl RunResult {
     }
 
     /// Returns the metrics, or `None` if the run ended without a verdict.
-    pub fn metrics(&self) -> Option<&Metrics> {
+    pub(crate) fn metrics(&self) -> Option<&Metrics> {
         self.metrics.as_ref()
     }
 
     /// Returns one line that says why the verdict is invalid, unknown or missing.
-    pub fn problem(&self) -> Option<String> {
+    pub(crate) fn problem(&self) -> Option<String> {
         first_statement(self.main_reason.as_ref().or(self.explanation.as_ref())?)
     }
 
     /// Returns whether the run is ignored because the machine was overloaded.
-    pub fn is_discarded(&self) -> bool {
+    pub(crate) fn is_discarded(&self) -> bool {
         self.ending() == Ending::Overloaded
     }
 
     /// Returns the checkers' verdict, if the run has one.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
         self.metrics().map(|metrics| metrics.verdict)
     }
 
     /// Returns `valid`, `invalid`, `unknown` or `aborted`.
-    pub fn status(&self) -> &'static str {
+    pub(crate) fn status(&self) -> &'static str {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
     /// Returns whether this run counts as failed in `eddy test -w WORKLOAD`, the Maelstrom-compatible command. As on
     /// Maelstrom, a run fails if its verdict is not valid. Under `--deny-warnings`, warnings also cause a failure.
-    pub fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
     /// Returns whether Maelstrom's verdict would hide what is wrong with this run, if anything is.
-    pub fn is_finding_beyond_verdict(&self) -> bool {
+    pub(crate) fn is_finding_beyond_verdict(&self) -> bool {
         self.verdict() == Some(Verdict::Valid) || self.stall_headline.is_some()
     }
 
     /// Returns short labels for the ways in which the run [failed](RunResult::has_failed). If the run has anomalies,
     /// the labels are their names. Otherwise the only label is `warnings` (for denied warnings) or the run's status.
-    pub fn failure_kinds(&self) -> BTreeSet<String> {
+    pub(crate) fn failure_kinds(&self) -> BTreeSet<String> {
         if !self.anomalies.is_empty() || !self.has_failed() {
             return self.anomalies.clone();
         }
@@ -233,12 +233,12 @@ impl RunResult {
     }
 
     /// Returns whether a checker found incorrect behavior. A lack of successful operations is not incorrect behavior.
-    pub fn has_anomaly(&self) -> bool {
+    pub(crate) fn has_anomaly(&self) -> bool {
         ending::has_anomaly(&self.anomalies)
     }
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
-    pub fn bug_warning(&self) -> Option<&Warning> {
+    pub(crate) fn bug_warning(&self) -> Option<&Warning> {
         if !self.has_bug() {
             return None;
         }
@@ -267,12 +267,12 @@ impl RunResult {
     }
 
     /// Returns the first warning of the given kind.
-    pub fn warning(&self, kind: WarningKind) -> Option<&Warning> {
+    pub(crate) fn warning(&self, kind: WarningKind) -> Option<&Warning> {
         self.warnings.iter().find(|warning| warning.kind == kind)
     }
 
     /// Returns how often a kind of warning occurred on all nodes together.
-    pub fn warning_count(&self, kind: WarningKind) -> u64 {
+    pub(crate) fn warning_count(&self, kind: WarningKind) -> u64 {
         let warnings = self.warnings.iter().filter(|warning| warning.kind == kind);
         warnings.map(|warning| warning.count).sum()
     }
@@ -298,28 +298,28 @@ impl RunResult {
     }
 
     /// Returns what the run says about the program.
-    pub fn conclusion(&self) -> Conclusion {
+    pub(crate) fn conclusion(&self) -> Conclusion {
         self.ending().conclusion()
     }
 
     /// Returns whether the nodes sent too many messages, during the history or after it.
-    pub fn has_storm(&self) -> bool {
+    pub(crate) fn has_storm(&self) -> bool {
         self.has_flooded || self.warning(WarningKind::Storm).is_some()
     }
 
     /// Returns whether the run revealed a bug.
-    pub fn has_bug(&self) -> bool {
+    pub(crate) fn has_bug(&self) -> bool {
         self.conclusion() == Conclusion::Failed
     }
 
     /// Returns whether the run neither passed nor revealed a bug.
-    pub fn is_inconclusive(&self) -> bool {
+    pub(crate) fn is_inconclusive(&self) -> bool {
         !matches!(self.conclusion(), Conclusion::Passed | Conclusion::Failed)
     }
 
     /// Says in one line what went wrong, if anything did: the reason for the verdict, a bug in a valid run, or a doubt.
     /// The [aside](RunResult::aside) follows.
-    pub fn cause(&self) -> Option<String> {
+    pub(crate) fn cause(&self) -> Option<String> {
         let cause = match self.conclusion() {
             Conclusion::Passed => None,
             Conclusion::Failed
@@ -338,7 +338,7 @@ impl RunResult {
     }
 
     /// Returns a one-line description of the bug that this run revealed, if any.
-    pub fn bug_reason(&self) -> Option<String> {
+    pub(crate) fn bug_reason(&self) -> Option<String> {
         if !self.has_bug() {
             return None;
         }
@@ -353,7 +353,7 @@ impl RunResult {
 
     /// Returns the path of the run's `index.html`. If that page does not exist, returns the run's directory instead.
     /// Returns `None` if the run is not stored.
-    pub fn report_path(&self) -> Option<PathBuf> {
+    pub(crate) fn report_path(&self) -> Option<PathBuf> {
         let directory = self.directory.clone()?;
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
@@ -389,7 +389,7 @@ fn timeout_sentence(results: &Results) -> Option<String> {
 
 /// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
 /// program cannot be simulated, or the machine has run out of resources.
-pub fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
+pub(crate) fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
     let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
     let lacks_resources = failure
         .chain()
@@ -400,7 +400,7 @@ pub fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
 
 /// Counts the operations of a key-value workload that failed because a compare-and-set found another value, or because
 /// a key did not exist yet. Such failures lower the fraction of successful operations although they are correct.
-pub fn count_mismatches(history: &History) -> usize {
+pub(crate) fn count_mismatches(history: &History) -> usize {
     // Without compare-and-set, the workload is one whose reads must not fail, such as a counter.
     if !history.iter().any(|operation| &*operation.f == "cas") {
         return 0;
@@ -429,7 +429,7 @@ fn is_mismatch(operation: &Operation) -> bool {
 
 /// Returns whether a run's results have only one problem: Maelstrom's checker crashes on a history that Eddy's checker
 /// accepts.
-pub fn is_valid_in_eddy(results: &Value) -> bool {
+pub(crate) fn is_valid_in_eddy(results: &Value) -> bool {
     let is_accepted_by_eddy =
         |section: &Value| section.get(VALID_IN_EDDY) == Some(&Value::Bool(true));
     let is_valid = |section: &Value| {
@@ -444,7 +444,7 @@ pub fn is_valid_in_eddy(results: &Value) -> bool {
 }
 
 /// Returns the first line of `text`, joined with any indented lines that continue it.
-pub fn first_statement(text: &str) -> Option<String> {
+pub(crate) fn first_statement(text: &str) -> Option<String> {
     let mut lines = text.lines().skip_while(|line| line.trim().is_empty());
     let mut statement = lines.next()?.trim().to_owned();
     for line in lines.take_while(|line| line.starts_with(' ')) {

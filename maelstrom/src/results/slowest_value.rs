@@ -7,7 +7,7 @@ use crate::edn::Value;
 
 /// The value with the highest connected latency in a run. Times are in milliseconds.
 #[derive(Clone, Debug, PartialEq)]
-pub struct SlowestValue {
+pub(crate) struct SlowestValue {
     pub value: String,
     pub latency_ms: f64,
     /// The node to which a client sent the value.
@@ -20,7 +20,7 @@ pub struct SlowestValue {
 
 impl SlowestValue {
     /// Reads the value from a results map. A run that lost values has none, because those would be slower.
-    pub fn read(results: &Value) -> Option<SlowestValue> {
+    pub(crate) fn read(results: &Value) -> Option<SlowestValue> {
         let lost_count = value_at(results, "workload lost-count")?.as_number()?;
         if lost_count != 0.0 {
             return None;
@@ -39,7 +39,7 @@ impl SlowestValue {
 
 impl SuiteResult {
     /// Returns the run that has the slowest value.
-    pub fn slowest_run(&self) -> Option<&RunResult> {
+    pub(crate) fn slowest_run(&self) -> Option<&RunResult> {
         self.runs
             .iter()
             .filter_map(|run| Some((run, run.slowest_value.as_ref()?.latency_ms)))

@@ -4,7 +4,7 @@ use super::{Assessment, SuiteResult};
 
 /// How a suite has ended, from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SuiteStatus {
+pub(crate) enum SuiteStatus {
     Solved,
     Skipped,
     Inconclusive,
@@ -13,7 +13,7 @@ pub enum SuiteStatus {
 }
 
 impl SuiteStatus {
-    pub fn of(result: &SuiteResult) -> SuiteStatus {
+    pub(crate) fn of(result: &SuiteResult) -> SuiteStatus {
         if result.skip_reason.is_some() {
             return SuiteStatus::Skipped;
         }
@@ -25,7 +25,7 @@ impl SuiteStatus {
         }
     }
 
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             SuiteStatus::Solved => "solved",
             SuiteStatus::Skipped => "skipped",

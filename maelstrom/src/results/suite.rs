@@ -38,7 +38,7 @@ const MIN_RATE_FRACTION: f64 = 0.9;
 const RATE_TOLERANCE_STD_DEVS: f64 = 4.0;
 
 /// Returns the rate of a run with this number of operations, in ops/s, if it is well below `requested_rate`.
-pub fn low_rate(requested_rate: f64, seconds: f64, operations: usize) -> Option<f64> {
+pub(crate) fn low_rate(requested_rate: f64, seconds: f64, operations: usize) -> Option<f64> {
     let expected_operations = requested_rate * seconds;
     let operations = operations as f64;
     let threshold = (MIN_RATE_FRACTION * expected_operations)
@@ -48,7 +48,7 @@ pub fn low_rate(requested_rate: f64, seconds: f64, operations: usize) -> Option<
 
 /// The result of running a suite one or more times on one test harness.
 #[derive(Clone)]
-pub struct SuiteResult {
+pub(crate) struct SuiteResult {
     /// The suite that was run.
     pub suite: Suite,
     /// The test harness that ran the suite, such as Eddy or Maelstrom.
@@ -69,7 +69,7 @@ pub struct SuiteResult {
 
 impl SuiteResult {
     /// Creates a suite result from the results of the individual runs.
-    pub fn new(suite: Suite, bench: Bench, runs: Vec<RunResult>) -> SuiteResult {
+    pub(crate) fn new(suite: Suite, bench: Bench, runs: Vec<RunResult>) -> SuiteResult {
         SuiteResult {
             suite,
             bench,
@@ -83,7 +83,7 @@ impl SuiteResult {
     }
 
     /// Returns the same runs as a result of `suite`, which has the same test but its own targets.
-    pub fn for_suite(&self, suite: &Suite) -> SuiteResult {
+    pub(crate) fn for_suite(&self, suite: &Suite) -> SuiteResult {
         SuiteResult {
             suite: suite.clone(),
             ..self.clone()
@@ -91,7 +91,7 @@ impl SuiteResult {
     }
 
     /// Assesses whether the runs show that the program solves the suite's challenge.
-    pub fn assessment(&self) -> Assessment {
+    pub(crate) fn assessment(&self) -> Assessment {
         match Assessment::from_runs(&self.suite, &self.runs) {
             Assessment::Solved if self.is_interrupted => {
                 Assessment::Inconclusive("Interrupted before all runs had finished".to_owned())
@@ -105,44 +105,44 @@ impl SuiteResult {
     }
 
     /// Returns whether the suite passes, which means that it is solved and all enforced goals are met.
-    pub fn is_passing(&self) -> bool {
+    pub(crate) fn is_passing(&self) -> bool {
         self.assessment() == Assessment::Solved && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
     /// Returns `solved`, `NOT SOLVED`, `MISSED GOAL`, `inconclusive` or `skipped`.
-    pub fn outcome_label(&self) -> &'static str {
+    pub(crate) fn outcome_label(&self) -> &'static str {
         SuiteStatus::of(self).label()
     }
 
     /// Returns whether some runs did not finish. This happens if the user interrupts the command or the harness fails.
-    pub fn is_incomplete(&self) -> bool {
+    pub(crate) fn is_incomplete(&self) -> bool {
         let has_error = |run: &RunResult| run.ending() == Ending::HarnessError;
         self.is_interrupted || self.runs.iter().any(has_error)
     }
 
     /// Returns whether the suite failed only because the machine was overloaded. Such a failure does not affect the
     /// exit code.
-    pub fn is_excused_by_overload(&self) -> bool {
+    pub(crate) fn is_excused_by_overload(&self) -> bool {
         is_slow_only_due_to_overload(&self.suite, &self.runs)
     }
 
     /// Returns whether all runs are free of bugs.
-    pub fn is_correct(&self) -> bool {
+    pub(crate) fn is_correct(&self) -> bool {
         self.runs.iter().all(|run| !run.has_bug())
     }
 
     /// Returns the total virtual time of the runs. Only runs that were simulated in memory are counted.
-    pub fn virtual_time(&self) -> Duration {
+    pub(crate) fn virtual_time(&self) -> Duration {
         self.runs.iter().map(|run| run.virtual_time).sum()
     }
 
     /// Returns the worst value of a metric in any run.
-    pub fn worst(&self, metric: &Metric) -> Option<f64> {
+    pub(crate) fn worst(&self, metric: &Metric) -> Option<f64> {
         worst_value(&self.runs, metric)
     }
 
     /// Returns a message for each goal that any run misses. Returns no messages if the goals are waived.
-    pub fn missed_goals(&self) -> Vec<String> {
+    pub(super) fn missed_goals(&self) -> Vec<String> {
         if self.suite.goal_policy == GoalPolicy::Waived {
             return Vec::new();
         }
@@ -150,7 +150,7 @@ impl SuiteResult {
     }
 
     /// Returns a message for each goal that any of `runs` misses. Returns no messages if the goals are not enforced.
-    pub fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
+    pub(crate) fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
         if !self.suite.goal_policy.is_enforced() {
             return Vec::new();
         }
@@ -158,7 +158,7 @@ impl SuiteResult {
     }
 
     /// Returns the reason why `run`, considered alone, fails the suite. Returns `None` if it does not fail the suite.
-    pub fn failure_reason(&self, run: &RunResult) -> Option<String> {
+    pub(crate) fn failure_reason(&self, run: &RunResult) -> Option<String> {
         let single_run = slice::from_ref(run);
         if let Assessment::NotSolved(reason) = Assessment::from_runs(&self.suite, single_run) {
             return Some(reason);
@@ -169,7 +169,7 @@ impl SuiteResult {
 
     /// Returns the index of the run that best shows why the suite failed. This is the first incorrect run, or else the
     /// first run with timeouts, or else the first run that misses a target.
-    pub fn failing_run_index(&self) -> Option<usize> {
+    pub(crate) fn failing_run_index(&self) -> Option<usize> {
         if let Some(index) = self.runs.iter().position(RunResult::has_bug) {
             return Some(index);
         }
@@ -182,7 +182,7 @@ impl SuiteResult {
 
     /// Returns the index of the run that deserves a closer look: the one that shows why the suite
     /// failed or is inconclusive, or else the first with timeouts or a handler problem.
-    pub fn notable_run_index(&self) -> Option<usize> {
+    pub(crate) fn notable_run_index(&self) -> Option<usize> {
         self.failing_run_index()
             .or_else(|| self.inconclusive_run_index())
             .or_else(|| self.timeout_run_index())
@@ -216,14 +216,14 @@ impl SuiteResult {
     }
 
     /// Returns the run whose timeouts the result reports, if it reports any.
-    pub fn run_with_timeouts(&self) -> Option<&RunResult> {
+    pub(crate) fn run_with_timeouts(&self) -> Option<&RunResult> {
         let index = self.timeout_run_index()?;
         let is_main_finding = self.notable_run_index() == Some(index) && self.is_correct();
         is_main_finding.then(|| &self.runs[index])
     }
 
     /// Describes the timeouts, unless they are in the reason for the assessment already.
-    pub fn timeout_note(&self) -> Option<String> {
+    pub(crate) fn timeout_note(&self) -> Option<String> {
         if self.run_with_timeouts().is_none()
             || matches!(self.assessment(), Assessment::NotSolved(_))
         {
@@ -233,7 +233,7 @@ impl SuiteResult {
     }
 
     /// Returns whether the suite is solved on its histories alone, because the recovery check does not apply.
-    pub fn lacks_recovery_check(&self) -> bool {
+    pub(crate) fn lacks_recovery_check(&self) -> bool {
         self.runs
             .iter()
             .any(|run| run.ending() == Ending::ValidHistory)
@@ -242,7 +242,7 @@ impl SuiteResult {
 
     /// Returns the lowest request rate of any run, in operations per second. Returns `None` if every run came close to
     /// the configured rate, or if an interrupt may have cut a run short.
-    pub fn actual_rate_if_low(&self) -> Option<f64> {
+    pub(crate) fn actual_rate_if_low(&self) -> Option<f64> {
         if self.is_interrupted {
             return None;
         }
@@ -267,7 +267,7 @@ impl SuiteResult {
 
     /// Returns a note for the user if one of `results` missed a target or had a low request rate while the machine was
     /// overloaded.
-    pub fn overload_caveat<'a>(
+    pub(crate) fn overload_caveat<'a>(
         results: impl IntoIterator<Item = &'a SuiteResult>,
     ) -> Option<String> {
         let has_shortfall = |result: &&SuiteResult| {
@@ -288,7 +288,7 @@ impl SuiteResult {
     }
 
     /// Explains a low fraction of successful operations, if ordinary answers of a key-value store contribute to it.
-    pub fn mismatch_note(&self) -> Option<String> {
+    pub(crate) fn mismatch_note(&self) -> Option<String> {
         let mismatches: usize = self.runs.iter().map(|run| run.mismatches).sum();
         if mismatches == 0 {
             return None;
@@ -309,7 +309,7 @@ impl SuiteResult {
 
     /// Counts the unanswered requests, the panics and the refusals in all runs of a solved suite. Returns `None` if there
     /// are none worth a mention, or if the suite is not solved.
-    pub fn handler_problems(&self) -> Option<String> {
+    pub(crate) fn handler_problems(&self) -> Option<String> {
         // A swarm's faults are so frequent that a correct node may refuse most requests.
         let refusals: Vec<_> = self
             .runs
@@ -323,7 +323,7 @@ impl SuiteResult {
     }
 
     /// Returns a note for the user if the suite is solved although handlers hung, panicked or refused most requests.
-    pub fn handler_caveat(&self) -> Option<String> {
+    pub(crate) fn handler_caveat(&self) -> Option<String> {
         let problems = self.handler_problems()?;
         let runs = counted(self.runs.len(), "run");
         Some(format!(
@@ -332,7 +332,7 @@ impl SuiteResult {
     }
 
     /// Returns the first [aside](RunResult::aside) of the runs, preferring the run that deserves a closer look.
-    pub fn aside(&self) -> Option<&str> {
+    pub(crate) fn aside(&self) -> Option<&str> {
         if let Some(index) = self.notable_run_index()
             && let Some(aside) = &self.runs[index].aside
         {
@@ -342,17 +342,17 @@ impl SuiteResult {
     }
 
     /// Returns whether both results are of one suite on one harness. The programs may differ.
-    pub fn is_same_test(&self, other: &SuiteResult) -> bool {
+    pub(crate) fn is_same_test(&self, other: &SuiteResult) -> bool {
         self.suite.name == other.suite.name && self.bench == other.bench
     }
 
     /// Returns whether the test ran with the suite's own options, so that our stored results are comparable.
-    pub fn has_own_options(&self) -> bool {
+    pub(crate) fn has_own_options(&self) -> bool {
         self.custom_options_caveat().is_none()
     }
 
     /// Returns a note for the user if custom options changed the official test.
-    pub fn custom_options_caveat(&self) -> Option<String> {
+    pub(crate) fn custom_options_caveat(&self) -> Option<String> {
         if self.suite.has_lifted_targets {
             let text = "Your options add faults, so this is not the official test, and the limits on messages and \
                         latency do not apply.";
@@ -375,7 +375,7 @@ impl SuiteResult {
     }
 
     /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
-    pub fn caveats(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn caveats(&self) -> impl Iterator<Item = String> {
         // The note about the timeouts already counts the unanswered requests.
         let repeats_timeout_note =
             self.run_with_timeouts().is_some() && !self.has_problem_besides_unanswered_requests();
@@ -406,7 +406,7 @@ impl SuiteResult {
 
     /// Joins all caveats into one line, including the caveat about the machine's load. Returns `None` if there are no
     /// caveats.
-    pub fn joined_caveats(&self) -> Option<String> {
+    pub(crate) fn joined_caveats(&self) -> Option<String> {
         self.caveats()
             .chain(SuiteResult::overload_caveat([self]))
             .reduce(|joined, next| format!("{joined} {next}"))
@@ -416,7 +416,7 @@ impl SuiteResult {
 #[cfg(test)]
 impl SuiteResult {
     /// Creates a result for a built-in suite, with one valid run for each list of metrics.
-    pub fn example(suite: &str, runs: &[&[(&str, f64)]]) -> SuiteResult {
+    pub(crate) fn example(suite: &str, runs: &[&[(&str, f64)]]) -> SuiteResult {
         let run = |metrics: &&[(&str, f64)]| {
             let parse_metric =
                 |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
@@ -438,7 +438,7 @@ impl SuiteResult {
 
     /// Creates a result for challenge 3d with a goal of 1.1 messages per operation. The result has one valid run for
     /// each value in `msgs_per_op`.
-    pub fn example_3d(msgs_per_op: &[f64]) -> SuiteResult {
+    pub(crate) fn example_3d(msgs_per_op: &[f64]) -> SuiteResult {
         let other_metrics = [("ok", 1.0), ("median", 254.0), ("max", 488.0)];
         let runs: Vec<_> = msgs_per_op
             .iter()

@@ -19,7 +19,7 @@ use crate::suite::Suite;
 
 /// The minimum, median and maximum of one metric over several runs.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub struct Spread {
+pub(crate) struct Spread {
     pub min: f64,
     pub median: f64,
     pub max: f64,
@@ -28,7 +28,7 @@ pub struct Spread {
 impl Spread {
     /// Returns the spread of a metric over the runs that measured it. Returns `None` if no run measured it. A latency
     /// has no spread either if any run lost values or never saw a write, because that run would be the worst.
-    pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
+    pub(crate) fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
         let is_unbounded = |metrics: &Metrics| {
             let has_lost_values = lost_value_count(metrics) > 0;
             let has_never_seen_writes = metrics.values.contains_key(&never_seen_count());
@@ -156,7 +156,7 @@ fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
 }
 
 /// Formats each of a run's metrics next to Fly.io's limit for that metric. Returns `None` if the suite has no limits.
-pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
+pub(crate) fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
     let metrics = without_misleading_latencies(metrics.clone());
     let format_metric = |(metric, &limit): (&Metric, &f64)| {
         let value = metrics.values.get(metric).copied();
@@ -175,7 +175,7 @@ pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String>
 }
 
 /// Formats the value of a metric with a suitable number of decimals.
-pub fn format_metric_value(metric: &Metric, value: f64) -> String {
+pub(crate) fn format_metric_value(metric: &Metric, value: f64) -> String {
     match metric {
         // Use more decimals, so that a fraction just below 1 is not rounded to 1.
         Metric::Ok if value > 0.999 => rounded(value, 5),
@@ -192,12 +192,12 @@ pub fn format_metric_value(metric: &Metric, value: f64) -> String {
 }
 
 /// Formats the value of a metric as [`format_metric_value`] does, or returns a dash if the metric was not measured.
-pub fn format_metric_or_dash(metric: &Metric, value: Option<f64>) -> String {
+pub(crate) fn format_metric_or_dash(metric: &Metric, value: Option<f64>) -> String {
     value.map_or("–".to_owned(), |value| format_metric_value(metric, value))
 }
 
 /// Formats a target as an inequality, such as `≤ 30`.
-pub fn format_bound(metric: &Metric, target: f64) -> String {
+pub(crate) fn format_bound(metric: &Metric, target: f64) -> String {
     let sign = if metric.has_lower_bound_target() {
         "≥"
     } else {

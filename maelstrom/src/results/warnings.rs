@@ -12,7 +12,7 @@ const MAX_LISTED_NODES: usize = 3;
 ///
 /// Severe kinds come first, because they may explain the anomalies that the checkers found. A kind is severe if it
 /// proves or suggests a bug, or reports a violation of Maelstrom's protocol.
-pub fn summarize_by_kind(warnings: &[Warning], headline: &str) -> Vec<String> {
+pub(crate) fn summarize_by_kind(warnings: &[Warning], headline: &str) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
         let is_severe = warning.kind.weight() != Weight::Note || warning.kind.is_violation();

@@ -43,7 +43,7 @@ const RECENT_RUNS_TO_SEARCH: usize = 200;
 /// # Errors
 ///
 /// Returns an error if the search is canceled.
-pub fn find_failing_variation(
+pub(crate) fn find_failing_variation(
     spec: &TestSpec,
     seed: Seed,
     jobs: Option<u64>,

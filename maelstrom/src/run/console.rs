@@ -25,7 +25,7 @@ use indicatif::ProgressBar;
 const LARGE_HISTORY_ENTRIES: usize = 200_000;
 
 /// Returns an error message, with advice, for a missing *store* (the directory in which Eddy saves runs).
-pub fn missing_store_message(path: &Path) -> String {
+pub(crate) fn missing_store_message(path: &Path) -> String {
     format!(
         "there is no store at {}: `eddy test` creates ./store when it performs a run; run eddy in the \
          directory where you ran the tests, or name the store with --store DIR",
@@ -35,7 +35,7 @@ pub fn missing_store_message(path: &Path) -> String {
 
 /// Returns a warning if `path` is named `latest` or `current` but is a real directory. In a store, these two names are
 /// normally symbolic links to the newest run.
-pub fn stale_link_warning(path: &Path) -> Option<String> {
+pub(crate) fn stale_link_warning(path: &Path) -> Option<String> {
     is_copied_link(path).then(|| {
         let path = path.display();
         format!("{path} is a directory, not a link, so it may not be the newest run; `eddy list` shows the runs")
@@ -43,13 +43,13 @@ pub fn stale_link_warning(path: &Path) -> Option<String> {
 }
 
 /// Prints sentences and commands, wrapped if standard output is a terminal.
-pub fn print_fitted(text: &str) {
+pub(crate) fn print_fitted(text: &str) {
     print(&Stream::Stdout.fit(text));
 }
 
 /// Reports the progress of a run on standard error, as log lines or a progress bar. Also writes the log lines to
 /// `eddy.log`.
-pub struct Console {
+pub(super) struct Console {
     /// The writer for `eddy.log`, or the error from opening that file. It is `None` once the log is closed.
     log: Option<Result<LineStream<String>>>,
     /// The total size of all log messages so far. This includes messages that were dropped because the log was full.
@@ -66,7 +66,7 @@ pub struct Console {
 
 impl Console {
     /// Creates a console that also writes to `log`.
-    pub fn new(log: Result<LineStream<String>>, verbosity: Verbosity) -> Console {
+    pub(super) fn new(log: Result<LineStream<String>>, verbosity: Verbosity) -> Console {
         Console {
             log: Some(log),
             logged_bytes: 0,
@@ -85,19 +85,19 @@ impl Console {
     }
 
     /// Writes a line to the log, and also to the console if the verbosity is `Verbosity::Log`.
-    pub fn info(&mut self, text: &str) {
+    pub(super) fn info(&mut self, text: &str) {
         self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }
 
     /// Reports that the analysis has begun. `entry_count` is the length of the history.
-    pub fn begin_analysis(&mut self, entry_count: usize) {
+    pub(super) fn begin_analysis(&mut self, entry_count: usize) {
         self.info("Analyzing...");
         self.show_spinner_if_large("Analyzing", entry_count);
     }
 
     /// Reports that Eddy has begun to write the run's files. For a large history, this shows a temporary spinner on the
     /// terminal. Nothing is logged, because the log already ends with the verdict, which must remain its last line.
-    pub fn begin_writing(&mut self, entry_count: usize) {
+    pub(super) fn begin_writing(&mut self, entry_count: usize) {
         self.show_spinner_if_large("Writing the history and the pages of", entry_count);
     }
 
@@ -119,13 +119,13 @@ impl Console {
     }
 
     /// Removes the progress bar, so that the verdict can be printed.
-    pub fn clear_progress(&mut self) {
+    pub(super) fn clear_progress(&mut self) {
         self.bar = None;
     }
 
     /// Removes the progress bar and closes the log. Returns a list with one warning if the log could not be written,
     /// and an empty list otherwise.
-    pub fn finish(&mut self) -> Vec<String> {
+    pub(super) fn finish(&mut self) -> Vec<String> {
         self.clear_progress();
         warnings_for_failed_writes(self.log.take().map(|log| log?.finish()))
     }
@@ -161,12 +161,12 @@ impl Console {
     }
 
     /// Writes the results and the verdict to the log.
-    pub fn log_conclusion(&mut self, results: &Results) {
+    pub(super) fn log_conclusion(&mut self, results: &Results) {
         self.log("INFO", &format_conclusion(results));
     }
 
     /// Writes a line to the log only.
-    pub fn log(&self, level: &str, text: &str) {
+    pub(super) fn log(&self, level: &str, text: &str) {
         if let Some(Ok(log)) = &self.log {
             log.push(format!("{} {level}\t{text}", timestamp()));
         }
@@ -214,7 +214,7 @@ impl Console {
     }
 
     /// Prints and logs a warning.
-    pub fn warning(&mut self, text: &str) {
+    pub(super) fn warning(&mut self, text: &str) {
         self.emit("WARN", text, self.verbosity != Verbosity::Quiet);
     }
 

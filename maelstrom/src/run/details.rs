@@ -7,7 +7,7 @@ use crate::spec::{own_program_name, shell_quote};
 use crate::table::wrap_text;
 
 /// Returns a run's stacks and evidence, followed by the command for the rest of the exchange.
-pub fn detail_lines(run: &RunResult) -> Vec<String> {
+pub(crate) fn detail_lines(run: &RunResult) -> Vec<String> {
     let mut lines = run.stacks.clone();
     lines.extend(run.evidence.iter().map(|line| wrap_text(line, "")));
     lines.extend(rest_of_exchange(

@@ -31,7 +31,7 @@ const MAX_RATE_FOR_STATE_REPORTING: f64 = 20.0;
 
 /// The context of an [`Interrupted`] error if not even the part of the run before the cancellation may be reported.
 #[derive(Debug)]
-pub struct Discarded;
+pub(crate) struct Discarded;
 
 impl std::fmt::Display for Discarded {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -47,13 +47,13 @@ impl TestSpec {
     ///
     /// Returns an error if the run is canceled, the program cannot be simulated, or the workload cannot run
     /// with the test's reduction.
-    pub fn simulate(&self, seed: Seed) -> Result<Run> {
+    pub(super) fn simulate(&self, seed: Seed) -> Result<Run> {
         let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
         run_plan.simulate(run_plan.runner_plan())
     }
 
     /// Like [`TestSpec::simulate`], but an interrupted run is no error if it has already shown a bug.
-    pub fn simulate_for_verdict(&self, seed: Seed) -> Result<Run> {
+    pub(super) fn simulate_for_verdict(&self, seed: Seed) -> Result<Run> {
         let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
         run_plan
             .run_in_memory(run_plan.runner_plan(), run_plan.supervised_host(None)?)
@@ -113,13 +113,13 @@ impl RunPlan<'_> {
     }
 
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
-    pub fn simulate(&self, plan: Plan) -> Result<Run> {
+    pub(crate) fn simulate(&self, plan: Plan) -> Result<Run> {
         self.run_in_memory(plan, self.supervised_host(None)?)
             .error_if_fatal(is_fatal_to_all_runs)
     }
 
     /// Performs `plan` in real time without storing it.
-    pub fn run_in_real_time(&self, plan: Plan) -> Result<Run> {
+    pub(crate) fn run_in_real_time(&self, plan: Plan) -> Result<Run> {
         let scratch = scratch_directory()?;
         let host = self.process_host(&scratch.path().join("node-logs"))?;
         self.run_in_memory(plan, host)

@@ -23,7 +23,7 @@ use eddy_harness::tools::stacks::Stacks;
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
 /// The history, the verdict and the other results of a run that has ended.
-pub struct FinishedRun {
+pub(crate) struct FinishedRun {
     /// The workload that the run tested.
     pub workload: AnyWorkload,
     /// The results of the checkers.
@@ -57,13 +57,13 @@ pub struct FinishedRun {
 
 impl FinishedRun {
     /// Returns the path of the run's HTML report, or `None` if the report could not be written.
-    pub fn page(&self) -> Option<PathBuf> {
+    pub(super) fn page(&self) -> Option<PathBuf> {
         let page = self.directory.join("index.html");
         (self.is_report_pending || page.is_file()).then_some(page)
     }
 
     /// Returns the content of `results.json`.
-    pub fn to_json(&self) -> serde_json::Value {
+    pub(super) fn to_json(&self) -> serde_json::Value {
         self.summary()
             .results_json(&self.results, Some(&self.record), self.page().as_deref())
     }

@@ -34,14 +34,14 @@ static IS_NOTICE_PRINTED: AtomicBool = AtomicBool::new(false);
 /// # Errors
 ///
 /// Returns the same errors as [`RunDirectory::create`].
-pub fn create_run(workload: &str) -> Result<RunDirectory> {
+pub(super) fn create_run(workload: &str) -> Result<RunDirectory> {
     let directory = RunDirectory::create(Path::new(STORE), workload)?;
     register_run(directory.path());
     Ok(directory)
 }
 
 /// Records that this process added the run in `directory` to the store. `--watch` may delete it later.
-pub fn register_run(directory: &Path) {
+pub(crate) fn register_run(directory: &Path) {
     let mut new_runs = NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner);
     new_runs.push(directory.to_owned());
     HAS_STORE_GROWN.store(true, Ordering::Relaxed);
@@ -49,12 +49,12 @@ pub fn register_run(directory: &Path) {
 
 /// The directories of the runs that the previous `--watch` iteration saved.
 #[derive(Default)]
-pub struct PreviousRuns(Vec<PathBuf>);
+pub(crate) struct PreviousRuns(Vec<PathBuf>);
 
 impl PreviousRuns {
     /// Deletes the previous runs if this process has saved new runs since the last call. The new runs then become the
     /// previous runs.
-    pub fn delete_if_superseded(&mut self) {
+    pub(crate) fn delete_if_superseded(&mut self) {
         let new_runs =
             std::mem::take(&mut *NEW_RUNS.lock().unwrap_or_else(PoisonError::into_inner));
         if new_runs.is_empty() {
@@ -75,7 +75,7 @@ impl PreviousRuns {
 
 /// Prints a notice if the store exceeds 1 GB. The store is measured only after this process has added a run, and the
 /// notice is printed at most once.
-pub fn warn_if_store_is_large() {
+pub(crate) fn warn_if_store_is_large() {
     if IS_NOTICE_PRINTED.load(Ordering::Relaxed) || !HAS_STORE_GROWN.swap(false, Ordering::Relaxed)
     {
         return;

@@ -4,25 +4,25 @@ use eddy_harness::tools::screen::{Size, Stream};
 use eddy_harness::tools::terminal::{Color, print, print_in};
 
 /// One or more lines of output.
-pub struct Line {
+pub(crate) struct Line {
     pub text: String,
     /// The color of the text on a terminal.
     color: Option<Color>,
 }
 
 impl Line {
-    pub fn plain(text: String) -> Line {
+    pub(crate) fn plain(text: String) -> Line {
         Line { text, color: None }
     }
 
-    pub fn colored(color: Color, text: String) -> Line {
+    pub(crate) fn colored(color: Color, text: String) -> Line {
         Line {
             text,
             color: Some(color),
         }
     }
 
-    pub fn print(&self) {
+    pub(crate) fn print(&self) {
         let text = Stream::Stdout.fit(&self.text);
         match self.color {
             Some(color) => print_in(color, &text),
@@ -32,7 +32,7 @@ impl Line {
 }
 
 /// The parts with which a test ends.
-pub struct LastScreen {
+pub(crate) struct LastScreen {
     /// The result and its headline.
     pub result: Vec<Line>,
     pub details: Vec<String>,
@@ -43,7 +43,7 @@ pub struct LastScreen {
 impl LastScreen {
     /// Returns the parts in order. If they are too tall for the terminal, the details come first,
     /// and so are what scrolls away.
-    pub fn lines(self, terminal: Option<Size>) -> Vec<Line> {
+    pub(super) fn lines(self, terminal: Option<Size>) -> Vec<Line> {
         let result_len = self.result.len();
         let footer_start = result_len + self.details.len();
         let mut lines = self.result;
@@ -56,7 +56,7 @@ impl LastScreen {
         lines
     }
 
-    pub fn print(self) {
+    pub(crate) fn print(self) {
         for line in self.lines(Stream::Stdout.size()) {
             line.print();
         }
@@ -64,7 +64,7 @@ impl LastScreen {
 }
 
 /// Returns the text of the lines, without their colors.
-pub fn joined(lines: &[Line]) -> String {
+pub(super) fn joined(lines: &[Line]) -> String {
     Vec::from_iter(lines.iter().map(|line| line.text.as_str())).join("\n")
 }
 

@@ -23,14 +23,14 @@ const FILES_PER_RUN: u64 = 20;
 const FILES_PER_COMMAND: u64 = 16;
 
 /// The files that a command's runs may have open together.
-pub struct FileBudget {
+pub(crate) struct FileBudget {
     /// The files that are not the runs', including those that Eddy has inherited.
     reserved: u64,
 }
 
 impl FileBudget {
     /// Counts the files that are open already. Call this before any run starts.
-    pub fn measure() -> FileBudget {
+    pub(crate) fn measure() -> FileBudget {
         let open_files = fs::read_dir("/dev/fd").map_or(0, Iterator::count);
         FileBudget {
             reserved: open_files as u64 + FILES_PER_COMMAND,
@@ -38,7 +38,7 @@ impl FileBudget {
     }
 
     /// Returns the size of the budget. It grows when a host raises the limit.
-    pub fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         limit.saturating_sub(self.reserved)
     }
@@ -46,7 +46,7 @@ impl FileBudget {
 
 impl TestSpec {
     /// Returns a generous estimate of the files that one run of this test has open.
-    pub fn estimate_open_files(&self) -> u64 {
+    pub(crate) fn estimate_open_files(&self) -> u64 {
         let files_per_node = if self.config.is_simulated() {
             FILES_PER_SIMULATED_NODE
         } else {

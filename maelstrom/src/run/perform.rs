@@ -32,7 +32,7 @@ use eddy_harness::tools::stacks::Stacks;
 use eddy_supervised_host::SupervisedHost;
 
 /// Connects a run in progress to the browsers in which users watch and control it.
-pub struct LiveSession<'a> {
+pub(crate) struct LiveSession<'a> {
     /// The web server that shows the run.
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
@@ -44,7 +44,7 @@ pub struct LiveSession<'a> {
 
 /// The error that is returned if a node crashed or did not start.
 #[derive(Debug)]
-pub struct Crashed {
+pub(super) struct Crashed {
     /// The cause of the crash.
     pub cause: anyhow::Error,
     /// Where the nodes waited, if they were still alive.
@@ -93,7 +93,11 @@ impl std::error::Error for Crashed {}
 /// # Errors
 ///
 /// Returns the same errors as [`run_and_check`].
-pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
+pub(crate) fn perform_run(
+    spec: &TestSpec,
+    seed: Seed,
+    verbosity: Verbosity,
+) -> Result<FinishedRun> {
     run_and_check(spec, seed, verbosity, Output::Summary, None, |_| {})
 }
 
@@ -109,7 +113,7 @@ pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<
 /// Returns an error if the node program cannot be run, a node crashes or fails to initialize, or the run's directory
 /// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the run was
 /// canceled before it began, or [`Discarded`].
-pub fn run_and_check(
+pub(crate) fn run_and_check(
     spec: &TestSpec,
     seed: Seed,
     verbosity: Verbosity,

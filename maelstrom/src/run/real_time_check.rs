@@ -34,7 +34,7 @@ const CONFIRMING_SEEDS: u64 = 10;
 /// A pass in real time proves little on its own, because the short test could simply miss a rare bug. So this function
 /// first simulates the short test with two seeds, and starts the real-time run only if both simulated runs fail.
 /// If a node hung and the short test decides nothing, the whole test is compared instead.
-pub fn explain_simulation_only_failure(
+pub(crate) fn explain_simulation_only_failure(
     spec: &TestSpec,
     seed: Seed,
     result: &RunResult,
@@ -78,7 +78,7 @@ pub fn explain_simulation_only_failure(
 }
 
 /// Returns `aborts` or `stalls` if a simulated run failed in a way that the simulator can cause.
-pub fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
+pub(crate) fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
     // The nodes themselves cause a storm, and it takes seconds to simulate again.
     if result.warning(WarningKind::Storm).is_some() {
         None

@@ -21,10 +21,10 @@ use eddy_harness::run::observer::{Event, Observer, Transit};
 
 /// The name of the file that records the commands given during a run, with their times. For example, a viewer can give
 /// a command to inject a fault.
-pub const SCHEDULE_FILE: &str = "schedule.jsonl";
+pub(super) const SCHEDULE_FILE: &str = "schedule.jsonl";
 
 /// Writes the events of a run to the console and to files. If a file cannot be created, the run continues without it.
-pub struct Recorder {
+pub(super) struct Recorder {
     pub console: Console,
     history: Result<LineStream<Operation>>,
     /// The log of network messages, or `Ok(None)` after `take_message_log` has been called.
@@ -50,7 +50,7 @@ pub struct Recorder {
 
 impl Recorder {
     /// Creates the files that are written during the run.
-    pub fn create(
+    pub(super) fn create(
         directory: &RunDirectory,
         spec: &TestSpec,
         verbosity: Verbosity,
@@ -101,13 +101,13 @@ impl Recorder {
     }
 
     /// Takes the message log out of the recorder. The test runner then writes to the log directly.
-    pub fn take_message_log(&mut self) -> Option<MessageLog> {
+    pub(super) fn take_message_log(&mut self) -> Option<MessageLog> {
         self.messages.as_mut().ok()?.take()
     }
 
     /// Closes the files and returns the console. For each file that could not be written, appends a warning to
     /// `write_errors`.
-    pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
+    pub(super) fn finish(self, write_errors: &mut Vec<String>) -> Console {
         if let Some(load) = self.load_meter.and_then(LoadMeter::finish) {
             load.store(&self.directory);
         }

@@ -28,7 +28,7 @@ const COMPARED_MESSAGES: u64 = 10_000;
 const EXPERIMENT_MESSAGES: u64 = 100_000;
 
 /// The reasons why a replay may differ, apart from those that [`replay_differs_warning`] mentions.
-pub const WHY_REPLAYS_DIFFER: &str = "Otherwise, the program depends on something that the seed does not control, such as \
+pub(crate) const WHY_REPLAYS_DIFFER: &str = "Otherwise, the program depends on something that the seed does not control, such as \
      an environment variable or the CPU's random number generator, so the replay command may give another result.";
 
 /// Replays the run with this seed, and compares its first messages with those of the original run.
@@ -37,7 +37,7 @@ pub const WHY_REPLAYS_DIFFER: &str = "Otherwise, the program depends on somethin
 /// # Errors
 ///
 /// Returns an error if [`TestSpec::simulate`] fails, or if `messages` is malformed.
-pub fn find_replay_difference(
+pub(super) fn find_replay_difference(
     spec: &TestSpec,
     seed: Seed,
     messages: &[u8],
@@ -102,7 +102,11 @@ fn compared_part(log: &[u8], count: u64) -> &[u8] {
 /// Explains the verdict or the stall of a run. If the run was simulated, replays with modified faults test the suspected
 /// causes of an anomaly. Those tests count only if a plain replay then finds no difference. The plain replay comes last,
 /// because the program's files can change at any time.
-pub fn explain_with_replays(run: &mut FinishedRun, run_plan: &RunPlan<'_>, console: &mut Console) {
+pub(super) fn explain_with_replays(
+    run: &mut FinishedRun,
+    run_plan: &RunPlan<'_>,
+    console: &mut Console,
+) {
     let cancellation = &run_plan.test.session.cancellation;
     if run.should_skip_messages(cancellation) {
         return;
@@ -154,7 +158,7 @@ pub fn explain_with_replays(run: &mut FinishedRun, run_plan: &RunPlan<'_>, conso
 /// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
 /// caller can then add the warning to the run's results. Returns `None` if the runs match, or if the replay is
 /// canceled.
-pub fn verify_stored_replay(
+pub(super) fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,
     directory: &Path,
@@ -179,12 +183,12 @@ pub fn verify_stored_replay(
 }
 
 /// Returns whether a run has a bug that `eddy test -w` reports in its exit code only with `--deny-warnings`.
-pub fn fails_only_by_warning(results: &Results, warnings: &[Warning]) -> bool {
+pub(super) fn fails_only_by_warning(results: &Results, warnings: &[Warning]) -> bool {
     results.verdict() == Verdict::Valid && Ending::of(results, warnings).is_bug_beyond_checkers()
 }
 
 /// Returns the warning that a replay differs from the original run. `difference` describes the first difference.
-pub fn replay_differs_warning(difference: String) -> Warning {
+pub(crate) fn replay_differs_warning(difference: String) -> Warning {
     Warning {
         kind: WarningKind::ReplayDiffers,
         node: None,

@@ -29,7 +29,7 @@ use crate::stored::read_messages;
 ///
 /// Returns the same errors as [`perform_run`], or [`Interrupted`] if the user ended the run before it showed a bug. The
 /// caller can convert an error to a `RunResult` with [`result_from_error`].
-pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub(crate) fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished_run = perform_run(spec, seed, Verbosity::Quiet)?;
     for problem in &finished_run.write_errors {
         eprint_line(format_args!(
@@ -52,7 +52,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// # Errors
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
-pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub(crate) fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate_for_verdict(seed)?;
     if run.failure().is_none() {
         spec.publish_check(run.results(), run.history(), run.warnings());
@@ -83,7 +83,7 @@ fn with_bytes_if_assessed(
 /// # Errors
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
-pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+pub(crate) fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate_for_verdict(seed)?;
     let mut result = result_from_in_memory_run(spec, seed, &run);
     if let Some(messages) = run.message_log()
@@ -102,7 +102,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
 
 /// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node is to blame if it crashed
 /// or its program cannot be executed. Any other error is attributed to the simulator or the test harness.
-pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
+pub(crate) fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let result = match error.downcast_ref::<Crashed>() {
         Some(crash) => RunResult {
             directory: Some(crash.directory.clone()),
@@ -125,7 +125,7 @@ pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> 
 
 impl FinishedRun {
     /// Returns the result of the run.
-    pub fn to_result(&self) -> RunResult {
+    pub(super) fn to_result(&self) -> RunResult {
         RunResult {
             seed: Some(self.record.seed),
             replay_command: self.record.command.clone(),
@@ -147,7 +147,7 @@ impl FinishedRun {
 /// # Errors
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
-pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
+pub(crate) fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let run_record = build_record(plan, &*plan.test.program()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
     let mut path = run.store(Path::new("store"), &run_record, Some(report::write_pages))?;
@@ -156,7 +156,7 @@ pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
 }
 
 /// Returns the result of an in-memory run.
-pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
+pub(crate) fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     let result = if let Some(failure) = run.failure() {
         RunResult {
             warnings: run.warnings().to_vec(),

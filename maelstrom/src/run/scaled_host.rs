@@ -14,7 +14,7 @@ use eddy_harness::cluster::host::{
 use eddy_harness::tools::stacks::{Dump, Exception};
 
 /// A host whose nodes seem to have shorter or longer timers.
-pub struct ScaledHost<H> {
+pub(super) struct ScaledHost<H> {
     /// The host that runs the nodes, in their own time.
     pub inner: H,
     pub scale: TimerScale,
@@ -22,7 +22,7 @@ pub struct ScaledHost<H> {
 
 impl<H> ScaledHost<H> {
     /// Applies a builder method to the inner host.
-    pub fn map(self, configure: impl FnOnce(H) -> H) -> ScaledHost<H> {
+    pub(super) fn map(self, configure: impl FnOnce(H) -> H) -> ScaledHost<H> {
         ScaledHost {
             inner: configure(self.inner),
             scale: self.scale,

@@ -24,7 +24,7 @@ use crate::spec::{Output, Reporting, TestSpec};
 ///
 /// Returns the same errors as [`run_and_check`], with one exception: if a node crashes, this function returns a
 /// [`RunResult`] that is marked as aborted.
-pub fn run_and_print(
+pub(crate) fn run_and_print(
     spec: &TestSpec,
     seed: Seed,
     reporting: &Reporting,

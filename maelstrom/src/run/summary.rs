@@ -44,7 +44,7 @@ const MOVES_MAX: usize = 7;
 const WARNINGS_MAX: usize = 4;
 
 /// The summary of a checked run or history.
-pub struct ConsoleSummary<'a> {
+pub(crate) struct ConsoleSummary<'a> {
     /// The parameters, the history and the warnings of the run.
     pub run: &'a RunSummary<'a>,
     pub results: &'a Results,
@@ -63,7 +63,7 @@ pub struct ConsoleSummary<'a> {
 
 /// How the output for a valid history ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum LastLine {
+pub(crate) enum LastLine {
     /// With exactly Maelstrom's line, which scripts search for.
     Maelstrom,
     /// With Maelstrom's line. If the run has failed anyway, the line says whose verdict it is.
@@ -74,7 +74,7 @@ pub enum LastLine {
 
 impl FinishedRun {
     /// Prints the results of the run.
-    pub fn print(&self, output: Output) {
+    pub(crate) fn print(&self, output: Output) {
         let summary = ConsoleSummary {
             run: &self.summary(),
             results: &self.results,
@@ -96,7 +96,7 @@ impl FinishedRun {
 impl ConsoleSummary<'_> {
     /// Prints the results in the format `output`. `json` is called only for `Output::Json`. A summary is
     /// colored if standard output is a terminal.
-    pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
+    pub(crate) fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
                 if let Some(bug) = self.missed_bug() {
@@ -474,7 +474,7 @@ fn bug_line(bug: &Warning) -> String {
 
 /// Returns the notice for `bug`, a warning that proves a bug which the verdict misses, and then the
 /// last line of the results.
-pub fn verdict_lines(
+pub(crate) fn verdict_lines(
     verdict: Verdict,
     bug: Option<&Warning>,
     style: LastLine,

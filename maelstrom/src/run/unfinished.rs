@@ -16,7 +16,7 @@ use crate::spec::{Output, own_program_name};
 
 impl Unfinished {
     /// Stores the verdict `unknown` unless there is a verdict, and returns the content of `results.json`.
-    pub fn store(&self) -> Json {
+    pub(crate) fn store(&self) -> Json {
         let directory = RunDirectory::open(&self.directory);
         let stored = fs::read(directory.file("results.json")).unwrap_or_default();
         serde_json::from_slice(&stored).unwrap_or_else(|_| {
@@ -28,7 +28,7 @@ impl Unfinished {
     }
 
     /// Stores and prints the verdict, as the end of a run of `eddy test -w` would.
-    pub fn conclude(&self, output: Output) {
+    pub(crate) fn conclude(&self, output: Output) {
         let json = self.store();
         let directory = RunDirectory::open(&self.directory);
         // Ignore any warnings, because the process is about to exit.

@@ -30,7 +30,7 @@ struct Failure {
 }
 
 impl Announcer {
-    pub fn add(&mut self, key: RunKey, seed: Seed, line: String) {
+    pub(super) fn add(&mut self, key: RunKey, seed: Seed, line: String) {
         self.failures.entry(key).or_insert(Failure {
             seed,
             line,
@@ -39,7 +39,7 @@ impl Announcer {
     }
 
     /// Returns the line to print, if it is due. `unchecked` is the earliest run that may yet fail.
-    pub fn take_due(&mut self, unchecked: Option<RunKey>) -> Option<&str> {
+    pub(super) fn take_due(&mut self, unchecked: Option<RunKey>) -> Option<&str> {
         let (key, failure) = self.failures.first_key_value()?;
         let is_due = unchecked.is_none_or(|unchecked| unchecked > *key)
             || failure.known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS;

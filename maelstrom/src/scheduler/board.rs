@@ -62,7 +62,7 @@ struct ActiveRun<'a> {
 }
 
 impl<'a> Board<'a> {
-    pub fn new(total: Option<u64>, preferences: &'a RunPreferences) -> Board<'a> {
+    pub(super) fn new(total: Option<u64>, preferences: &'a RunPreferences) -> Board<'a> {
         let steps = total.map(|total| total.saturating_mul(STEPS_PER_RUN));
         Board(Mutex::new(State {
             bar: progress::gauge(steps, preferences.is_quiet),
@@ -81,7 +81,10 @@ impl<'a> Board<'a> {
     }
 
     /// Starts a thread that keeps the display up to date until the returned sender is dropped.
-    pub fn display<'scope>(&'scope self, threads: &'scope Scope<'scope, '_>) -> Result<Sender<()>> {
+    pub(super) fn display<'scope>(
+        &'scope self,
+        threads: &'scope Scope<'scope, '_>,
+    ) -> Result<Sender<()>> {
         let (sender, end) = mpsc::channel();
         let refresh = move || {
             while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
@@ -97,7 +100,13 @@ impl<'a> Board<'a> {
     }
 
     /// Adds a run that `jobs` share, and returns the monitor to which the run must report.
-    pub fn start(&self, key: RunKey, jobs: Vec<&'a Job>, seed: Seed, name: String) -> Monitor {
+    pub(super) fn start(
+        &self,
+        key: RunKey,
+        jobs: Vec<&'a Job>,
+        seed: Seed,
+        name: String,
+    ) -> Monitor {
         let monitor = Monitor::named(name);
         // A search may still excuse what the checkers find.
         monitor.status().wants_check = !matches!(jobs[0].purpose, Purpose::Search(_));
@@ -112,7 +121,7 @@ impl<'a> Board<'a> {
     }
 
     /// Adds a replay, which does not count as one of the runs, and returns its monitor.
-    pub fn start_replay(&self, key: RunKey, job: &'a Job, seed: Seed) -> Monitor {
+    pub(super) fn start_replay(&self, key: RunKey, job: &'a Job, seed: Seed) -> Monitor {
         let monitor = Monitor::named(job.run_name(seed));
         let run = ActiveRun {
             jobs: vec![job],
@@ -127,18 +136,18 @@ impl<'a> Board<'a> {
     }
 
     /// Takes in what the monitors have reported, without waiting for the display's thread.
-    pub fn update(&self) {
+    pub(super) fn update(&self) {
         self.state().update();
     }
 
     /// Returns the seed whose failure has been announced, if it belongs to the series with this index.
-    pub fn announced_seed(&self, series_index: usize) -> Option<Seed> {
+    pub(super) fn announced_seed(&self, series_index: usize) -> Option<Seed> {
         let ((index, _), seed) = self.state().announcer.announced?;
         (index == series_index).then_some(seed)
     }
 
     /// Prints a line in place of the bar, if there is no terminal.
-    pub fn print_if_hidden(&self, line: &str) {
+    pub(super) fn print_if_hidden(&self, line: &str) {
         let state = self.state();
         if state.bar.is_hidden() && !state.preferences.is_quiet {
             progress::print_above(line);
@@ -146,7 +155,7 @@ impl<'a> Board<'a> {
     }
 
     /// Hides the bar while `print` runs.
-    pub fn suspend(&self, print: impl FnOnce()) {
+    pub(super) fn suspend(&self, print: impl FnOnce()) {
         self.state().bar.suspend(print);
     }
 }

@@ -64,13 +64,13 @@ pub(super) struct Demand {
 
 impl Demand {
     /// A demand that is met only when no run is active.
-    pub const WHOLE_MACHINE: Demand = Demand {
+    pub(super) const WHOLE_MACHINE: Demand = Demand {
         cores: f64::INFINITY,
         open_files: 0,
     };
 
     /// Estimates the demand of the run with `seed`, on a machine with this many cores.
-    pub fn estimate(job: &Job, seed: Seed, cores: usize) -> Demand {
+    pub(super) fn estimate(job: &Job, seed: Seed, cores: usize) -> Demand {
         Demand {
             cores: estimate_needed_cores(job, seed, cores),
             open_files: job.test_for_seed(seed).estimate_open_files(),

@@ -10,7 +10,7 @@ use crate::spec::TestConfig;
 use crate::suite::Suite;
 
 /// The suites that the user selected by name. For example, `3c` selects one suite, and `3` selects 3a to 3e.
-pub struct Challenge {
+pub(crate) struct Challenge {
     /// The name that the user gave.
     pub name: String,
     pub suites: Vec<Suite>,
@@ -25,7 +25,7 @@ impl Challenge {
     /// # Errors
     ///
     /// Returns an error if the node program cannot be executed, or if an option conflicts with the challenge.
-    pub fn tasks(&self, overrides: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
+    pub(crate) fn tasks(&self, overrides: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
         // Build the node's command only to check that the program can be executed.
         overrides.command()?;
         ensure!(

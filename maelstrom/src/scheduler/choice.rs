@@ -17,7 +17,7 @@ use crate::results::Bench;
 
 /// How an `eddy` subcommand wants its tasks to be run.
 #[derive(Clone, Debug, Default)]
-pub struct RunPreferences {
+pub(crate) struct RunPreferences {
     /// The harnesses given with `--bench`. If the list is empty, [`HarnessChoice::choose`] picks a harness.
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
@@ -34,7 +34,7 @@ pub struct RunPreferences {
 }
 
 /// The harnesses that were chosen for a set of tasks, with everything that is needed to run those tasks.
-pub struct HarnessChoice {
+pub(crate) struct HarnessChoice {
     /// A message that says which harness was chosen and why.
     pub announcement: String,
     /// The jobs to run. A *job* is one task on one harness. The results are returned in the same order as the jobs.
@@ -52,7 +52,7 @@ impl HarnessChoice {
     /// # Errors
     ///
     /// Returns a usage error if the requested harness cannot run here or does not support an option.
-    pub fn choose(
+    pub(crate) fn choose(
         tasks: &[Task],
         preferences: RunPreferences,
         workbench: &Workbench,
@@ -150,14 +150,14 @@ impl HarnessChoice {
     /// # Errors
     ///
     /// Returns an error if a search is canceled.
-    pub fn vary_replays(&mut self) -> Result<()> {
+    pub(crate) fn vary_replays(&mut self) -> Result<()> {
         self.jobs
             .iter_mut()
             .try_for_each(|job| job.vary_replay(&self.preferences))
     }
 
     /// Returns a warning for each option that all of the jobs ignore.
-    pub fn ineffective_options(&self) -> Vec<String> {
+    pub(crate) fn ineffective_options(&self) -> Vec<String> {
         self.jobs
             .iter()
             .map(|job| job.spec.ineffective_options())

@@ -34,7 +34,7 @@ const REAL_TIME_SWARM_TIME_LIMIT: Duration = Duration::from_secs(150);
 
 /// A task that has been assigned a harness and a list of seeds.
 #[derive(Clone)]
-pub struct Job {
+pub(crate) struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
     pub bench: Bench,
@@ -50,7 +50,7 @@ impl Job {
     /// # Errors
     ///
     /// Returns an error if the options conflict, or if the harness does not support one of them.
-    pub fn new(
+    pub(crate) fn new(
         task: &Task,
         bench: Bench,
         preferences: &RunPreferences,
@@ -124,20 +124,20 @@ impl Job {
     }
 
     /// Creates a job that simulates a built-in workload with the default preferences. Fails as [`Job::new`] does.
-    pub fn simulated(task: &Task) -> Result<Job> {
+    pub(crate) fn simulated(task: &Task) -> Result<Job> {
         let preferences = RunPreferences::default();
         Job::new(task, Bench::Simulated, &preferences, &Workbench::new())
     }
 
     /// Returns the seed of each run.
-    pub fn seeds(&self) -> impl Iterator<Item = Seed> {
+    pub(crate) fn seeds(&self) -> impl Iterator<Item = Seed> {
         self.seeds
             .iter(&self.spec)
             .take_while(|_| self.skip_reason.is_none())
     }
 
     /// Returns how long the job keeps starting new runs. Returns `None` if the job has a fixed number of seeds.
-    pub fn time_limit(&self) -> Option<Duration> {
+    pub(crate) fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == UNLIMITED_SEEDS).then_some(match self.bench {
             Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
             _ => REAL_TIME_SWARM_TIME_LIMIT,
@@ -145,12 +145,12 @@ impl Job {
     }
 
     /// Returns whether the job is a swarm that runs in real time.
-    pub fn is_real_time_swarm(&self) -> bool {
+    pub(crate) fn is_real_time_swarm(&self) -> bool {
         self.spec.config.swarm && self.bench == Bench::Eddy
     }
 
     /// Returns the test that this job runs for `seed`.
-    pub fn test_for_seed(&self, seed: Seed) -> TestSpec {
+    pub(crate) fn test_for_seed(&self, seed: Seed) -> TestSpec {
         match &self.purpose {
             Purpose::Search(strategies) => strategies.test_for_seed(seed).1,
             _ => self.spec.clone(),
@@ -163,7 +163,7 @@ impl Job {
     }
 
     /// Returns `true` if the suite is an official challenge or is built in, and the user has overridden some of its options.
-    pub fn overrides_official_options(&self) -> bool {
+    pub(super) fn overrides_official_options(&self) -> bool {
         let is_same_test = |other: &Suite| match &self.suite.challenge {
             Some(_) => other.challenge == self.suite.challenge,
             None => other.name == self.suite.name && other.options == self.suite.options,
@@ -198,7 +198,7 @@ impl Job {
 
     /// Returns whether two jobs differ only in their performance targets, as Fly.io's challenges 3d and 3e do. Such
     /// jobs can share their runs.
-    pub fn has_same_runs(&self, other: &Job) -> bool {
+    pub(super) fn has_same_runs(&self, other: &Job) -> bool {
         self.bench == other.bench
             && self.seeds == other.seeds
             && self.spec.config.deny_warnings == other.spec.config.deny_warnings

@@ -18,7 +18,7 @@ use crate::spec::{Reporting, TestSpec};
 
 /// The purpose of a task's runs.
 #[derive(Clone, Debug)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     /// To decide whether a program passes a test. This is the purpose of `eddy suite`, `eddy scorecard` and
     /// `eddy rank`. It is also the purpose of `eddy test 3c`, which runs the test for Fly.io's challenge 3c.
     Assess(Storage),
@@ -34,7 +34,7 @@ pub enum Purpose {
 /// Specifies which simulated runs are stored on disk. A simulated run can be replayed from its seed, but a real-time
 /// run cannot, so real-time runs are always stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Storage {
+pub(crate) enum Storage {
     /// No runs.
     Nothing,
     /// The first run, and the run that shows why the task failed.

@@ -40,7 +40,7 @@ const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
 impl HarnessChoice {
     /// Returns the announcement of the harness, followed by the time that the runs in real time will take.
-    pub fn announcement_with_duration(&self) -> String {
+    pub(crate) fn announcement_with_duration(&self) -> String {
         // A search states its own limit.
         let jobs: Vec<&Job> = self
             .real_time_jobs()
@@ -64,7 +64,7 @@ impl HarnessChoice {
 
     /// Estimates how long the jobs will take, as in `about 2 min`. Returns `None` for a simulation, whose speed depends
     /// on the program.
-    pub fn real_time_duration(&self) -> Option<String> {
+    pub(crate) fn real_time_duration(&self) -> Option<String> {
         let jobs = self.real_time_jobs();
         (!jobs.is_empty()).then(|| self.duration_of(&jobs))
     }
@@ -120,7 +120,7 @@ impl HarnessChoice {
     /// Returns an error if signal handlers cannot be installed or a thread cannot be started. If the seeds are sharded
     /// across machines, also returns an error if this machine's result cannot be written. The error is
     /// [`Interrupted`] if nobody wants the results any more.
-    pub fn run(&self) -> Result<Vec<SuiteResult>> {
+    pub(crate) fn run(&self) -> Result<Vec<SuiteResult>> {
         self.run_each(|_, _| {})
     }
 
@@ -131,7 +131,7 @@ impl HarnessChoice {
     /// # Errors
     ///
     /// Returns the same errors as [`HarnessChoice::run`].
-    pub fn run_each(
+    pub(crate) fn run_each(
         &self,
         mut on_finished: impl FnMut(usize, &SuiteResult),
     ) -> Result<Vec<SuiteResult>> {

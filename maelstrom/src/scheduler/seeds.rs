@@ -26,7 +26,7 @@ use crate::workload::Settings;
 /// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
 /// seeds into shards. Each machine then runs only its own shard.
 #[derive(Clone, Debug, PartialEq)]
-pub struct SeedList {
+pub(crate) struct SeedList {
     /// The full range of seeds, before sharding and before skipping weak seeds.
     range: RangeInclusive<u64>,
     /// Whether to skip weak seeds. Each skipped seed is replaced by a later seed, so the number of seeds stays the
@@ -44,7 +44,7 @@ impl SeedList {
     /// # Errors
     ///
     /// Returns an error if the options conflict or `EDDY_SHARD` is malformed.
-    pub fn of(
+    pub(super) fn of(
         spec: &TestSpec,
         default_count: u64,
         first_seed: Option<u64>,
@@ -76,7 +76,7 @@ impl SeedList {
     }
 
     /// Iterates over the seeds. `spec` must be the test that this list was created for.
-    pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
+    pub(super) fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
         let first_seed = if self.skips_weak_seeds {
             spec.seed_that_ends_split()
         } else {
@@ -101,7 +101,7 @@ impl SeedList {
     }
 
     /// Returns the number of seeds. If the list is sharded, the result may exceed the true number by 1.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         let total = (self.range.end() - self.range.start()).saturating_add(1);
         self.shard.map_or(total, |shard| shard.share_of(total))
     }

@@ -42,7 +42,7 @@ pub(super) struct Series<'a> {
 
 impl<'a> Series<'a> {
     /// Groups jobs, so that jobs with identical runs share one series. Returns all series in execution order.
-    pub fn of(jobs: &'a [Job]) -> Vec<Series<'a>> {
+    pub(super) fn of(jobs: &'a [Job]) -> Vec<Series<'a>> {
         let mut all_series: Vec<Series<'_>> = Vec::new();
         for (job_index, job) in jobs.iter().enumerate() {
             match all_series
@@ -72,7 +72,7 @@ impl<'a> Series<'a> {
     }
 
     /// Notes the start of a run, and returns its test.
-    pub fn begin_run(&mut self, run_index: usize, seed: Seed, monitor: Monitor) -> TestSpec {
+    pub(super) fn begin_run(&mut self, run_index: usize, seed: Seed, monitor: Monitor) -> TestSpec {
         let spec = TestSpec {
             session: self.session.clone(),
             monitor,
@@ -88,7 +88,7 @@ impl<'a> Series<'a> {
     }
 
     /// Adds the result of a run. `reason` says why the run was canceled before it ended, if it was.
-    pub fn add(&mut self, run_index: usize, run: RunResult, reason: Option<CancelReason>) {
+    pub(super) fn add(&mut self, run_index: usize, run: RunResult, reason: Option<CancelReason>) {
         if reason.is_some_and(|reason| !self.job.outlasts(reason, &run)) {
             self.canceled.insert(run_index, run);
             return;
@@ -109,7 +109,7 @@ impl<'a> Series<'a> {
 
     /// Moves finished runs from `out_of_order` to `runs`, in seed order. Returns whether that has ended the series, which
     /// happens after its last run, or earlier if [`Purpose::stops_after`] says so.
-    pub fn advance(&mut self) -> bool {
+    pub(super) fn advance(&mut self) -> bool {
         if self.is_finished {
             return false;
         }
@@ -128,7 +128,7 @@ impl<'a> Series<'a> {
         self.is_finished
     }
 
-    pub fn result(&self, job: &Job) -> SuiteResult {
+    pub(super) fn result(&self, job: &Job) -> SuiteResult {
         let mut runs = self.runs.clone();
         if !self.is_finished {
             runs.extend(self.out_of_order.values().cloned());
@@ -151,7 +151,7 @@ impl<'a> Series<'a> {
 
     /// Appends the runs to the store's metrics log. They can be a later test's baseline only if the user sees the complete
     /// series. The log lists the other runs too, because a comparison would otherwise find them in the store.
-    pub fn log_metrics(&self, is_reported: bool) {
+    pub(super) fn log_metrics(&self, is_reported: bool) {
         let later_runs = self
             .out_of_order
             .iter()

@@ -28,7 +28,7 @@ const PREEMPTION_SEED_INTERVAL: u64 = 4;
 
 /// The tests that a swarm uses to search one program for bugs.
 #[derive(Clone, Debug)]
-pub struct Strategies {
+pub(crate) struct Strategies {
     /// Each strategy, paired with its test. Successive seeds cycle through this list.
     rotation: Vec<(Strategy, TestSpec)>,
     /// A fault-free control test, which shows whether the cluster can serve requests at all.
@@ -45,7 +45,7 @@ impl Task {
     /// # Errors
     ///
     /// Returns an error if the options conflict.
-    pub fn into_search(
+    pub(super) fn into_search(
         mut self,
         must_tolerate_partitions: bool,
         mut overrides: TestConfig,
@@ -130,7 +130,7 @@ impl Strategies {
     }
 
     /// Returns the strategy that `seed` selects, and the test for that strategy.
-    pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
+    pub(crate) fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let (strategy, mut spec) = select_for_seed(&self.rotation, seed).clone();
         let wants_preemption = match strategy {
             Strategy::Crashes => false,

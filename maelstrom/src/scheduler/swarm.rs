@@ -36,7 +36,7 @@ const CRASH_RUN_SECONDS: u32 = 15;
 
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Strategy {
+pub(crate) enum Strategy {
     /// Uses the adversary, a nemesis that chooses faults based on what it observes. Finds bugs that require a specific
     /// sequence of events.
     Adversary,
@@ -53,7 +53,7 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Strategy::Adversary => "adversary",
             Strategy::RandomFaults => "random faults",
@@ -65,7 +65,7 @@ impl Strategy {
 }
 
 /// The cluster size and the faults that a solution must handle.
-pub struct Requirements {
+pub(super) struct Requirements {
     /// The size of a swarm run for this workload: the request rate, the duration and the maximum number of nodes.
     pub scale: Scale,
     /// The suite's node count. A *suite* is a named test, and each swarm is based on one.
@@ -81,7 +81,7 @@ pub struct Requirements {
 
 impl Requirements {
     /// Returns the sequence of strategies that successive seeds cycle through.
-    pub fn rotation(&self) -> &'static [Strategy] {
+    pub(super) fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         if self.crashes.is_some() {
             return &[Strategy::Crashes];
@@ -119,7 +119,7 @@ impl Requirements {
 
     /// Returns the test options for a strategy. The node count, the client count and the latency are upper bounds. Each
     /// run samples its own values up to those bounds.
-    pub fn config(&self, strategy: Strategy) -> TestConfig {
+    pub(super) fn config(&self, strategy: Strategy) -> TestConfig {
         let scale = self.scale;
         let nodes = self.node_count();
         let build_config = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
@@ -180,7 +180,7 @@ impl Requirements {
 impl Suite {
     /// Returns whether an earlier part of the same challenge tests partitions. If so, a solution for this suite must
     /// tolerate partitions too. For example, challenge 3d inherits this requirement from 3c.
-    pub fn inherits_partition_tolerance(&self) -> bool {
+    pub(super) fn inherits_partition_tolerance(&self) -> bool {
         let group = self.challenge_group();
         official_tests().iter().any(|other| {
             group.is_some()

@@ -13,7 +13,7 @@ use crate::suite::Suite;
 
 /// A suite together with the program under test.
 #[derive(Clone, Debug)]
-pub struct Task {
+pub(crate) struct Task {
     /// The suite. Its targets are either `limits`, which Fly.io's challenge sets, or `goals`, which the suite's author
     /// sets.
     pub suite: Suite,
@@ -30,7 +30,7 @@ impl Task {
     /// # Errors
     ///
     /// Returns the same errors as [`TestConfig::from_suite_options`].
-    pub fn new(suite: Suite, program: &Path, workbench: &Workbench) -> Result<Task> {
+    pub(crate) fn new(suite: Suite, program: &Path, workbench: &Workbench) -> Result<Task> {
         let mut config = TestConfig::from_suite_options(&suite.options, workbench)
             .with_context(|| format!("the options of {}", suite.name))?;
         config.bin = Some(program.to_owned());
@@ -51,7 +51,7 @@ impl Task {
     }
 
     /// Returns the task with `overrides` applied to the suite's options.
-    pub fn with_overrides(mut self, overrides: TestConfig) -> Task {
+    pub(crate) fn with_overrides(mut self, overrides: TestConfig) -> Task {
         // The overrides may add a fault that kills or pauses nodes. Those nodes cannot answer requests, so no program
         // could meet the suite's availability requirement. Remove that requirement, along with the targets for
         // `Metric::Ok` (the fraction of successful operations).

@@ -37,7 +37,7 @@ pub(super) struct Workers<T> {
 }
 
 impl<T: Send + 'static> Workers<T> {
-    pub fn new(cancellation: Cancellation) -> Workers<T> {
+    pub(super) fn new(cancellation: Cancellation) -> Workers<T> {
         let (sender, receiver) = mpsc::channel();
         Workers {
             sender,
@@ -47,7 +47,7 @@ impl<T: Send + 'static> Workers<T> {
         }
     }
 
-    pub fn spawn(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<()> {
+    pub(super) fn spawn(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<()> {
         let sender = self.sender.clone();
         // The send fails if the worker has been abandoned.
         let report = move || drop(sender.send(catch_unwind(AssertUnwindSafe(work))));
@@ -59,13 +59,13 @@ impl<T: Send + 'static> Workers<T> {
     }
 
     /// Returns the product of a worker that ends within `timeout`. Resumes its panic, if it had one.
-    pub fn poll(&self, timeout: Duration) -> Option<T> {
+    pub(super) fn poll(&self, timeout: Duration) -> Option<T> {
         let product = self.receiver.recv_timeout(timeout).ok()?;
         Some(product.unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
     /// Waits for the product of a worker. Returns `None` once the grace period is over.
-    pub fn wait(&self) -> Option<T> {
+    pub(super) fn wait(&self) -> Option<T> {
         loop {
             if let Some(product) = self.poll(POLL_INTERVAL) {
                 return Some(product);

@@ -28,7 +28,7 @@ pub(super) fn variable_stamps(text: &ProgramText) -> BTreeSet<String> {
 
 /// Returns the variables in which two [stamps](super::Files::stamp) differ. Returns none if the files differ too, because
 /// other code may merely name other variables.
-pub fn changed_variables(before: &str, after: &str) -> BTreeSet<String> {
+pub(crate) fn changed_variables(before: &str, after: &str) -> BTreeSet<String> {
     let words_before: BTreeSet<&str> = before.split(' ').collect();
     let words_after: BTreeSet<&str> = after.split(' ').collect();
     let mut names = BTreeSet::new();

@@ -42,7 +42,7 @@ const FILES_MAX: usize = 200;
 
 /// The files of a command line.
 #[derive(Debug, Default)]
-pub struct Files {
+pub(crate) struct Files {
     /// The program and the code among its arguments, up to the first wrapper. A wrapper may build its own arguments.
     pub named: Vec<PathBuf>,
     /// The other code that the command line and its scripts seem to name.
@@ -62,7 +62,7 @@ pub struct Files {
 pub(super) struct ProgramText(Vec<Vec<u8>>);
 
 impl ProgramText {
-    pub fn mentions(&self, word: &str) -> bool {
+    pub(super) fn mentions(&self, word: &str) -> bool {
         self.0
             .iter()
             .any(|part| memchr::memmem::find(part, word.as_bytes()).is_some())
@@ -71,7 +71,7 @@ impl ProgramText {
 
 impl Files {
     /// Finds the files of a command line, and computes their stamp.
-    pub fn of(program: &Path, arguments: &[String]) -> Files {
+    pub(crate) fn of(program: &Path, arguments: &[String]) -> Files {
         let name = Path::new(program.file_name().unwrap_or_default());
         let is_installed = is_installed(program);
         let mut files = Files::named_by(program, arguments, is_installed);
@@ -144,7 +144,7 @@ impl Files {
     }
 
     /// Returns whether a file seems to be a binary that the wrapper compiles.
-    pub fn is_compiled(&self, file: &Path) -> bool {
+    pub(crate) fn is_compiled(&self, file: &Path) -> bool {
         self.compiles && !is_source(file) && read_script(file).is_none()
     }
 
@@ -229,7 +229,7 @@ fn paths_for_word(word: &str, directory: &Path, extension: &OsStr) -> Vec<PathBu
 }
 
 /// Returns whether a file holds code. Other files may be the node's output.
-pub fn is_code(file: &Path) -> bool {
+pub(crate) fn is_code(file: &Path) -> bool {
     file.is_file()
         && (has_extension(file, CODE_EXTENSIONS) || is_source(file) || has_code_prefix(file))
 }
@@ -246,7 +246,7 @@ fn has_code_prefix(path: &Path) -> bool {
 }
 
 /// Returns whether a file is for a compiler to read.
-pub fn is_source(file: &Path) -> bool {
+pub(crate) fn is_source(file: &Path) -> bool {
     has_extension(file, SOURCE_EXTENSIONS)
 }
 

@@ -22,10 +22,10 @@ use anyhow::Result;
 use eddy_harness::cluster::host::{Build, CancelReason, Cancellation, Command, Snapshot};
 use eddy_harness::tools::progress::print_above;
 
-pub use environment::changed_variables;
-pub use files::{Files, is_code, is_source};
-pub use monitor::{Monitor, Unfinished};
-pub use program::Program;
+pub(crate) use environment::changed_variables;
+pub(crate) use files::{Files, is_code, is_source};
+pub(crate) use monitor::{Monitor, Unfinished};
+pub(crate) use program::Program;
 use shared_files::SharedFiles;
 
 /// How often the files of the programs are checked for changes.
@@ -33,7 +33,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A shared handle to one command. The default session, which `eddy live` has, starts whatever build it finds.
 #[derive(Clone, Debug, Default)]
-pub struct Session {
+pub(crate) struct Session {
     pub cancellation: Cancellation,
     builds: Option<Arc<Builds>>,
 }
@@ -51,12 +51,12 @@ struct Builds {
 
 impl Session {
     /// Returns a session that tests the builds that it starts with, for as long as it can.
-    pub fn new() -> Session {
+    pub(crate) fn new() -> Session {
         Session::with_builds(CancelReason::ProgramChanged, BTreeSet::new())
     }
 
     /// Returns a session that a new build cancels. Its programs also take snapshots of `watched_files`.
-    pub fn until_new_build(watched_files: BTreeSet<PathBuf>) -> Session {
+    pub(crate) fn until_new_build(watched_files: BTreeSet<PathBuf>) -> Session {
         Session::with_builds(CancelReason::NewBuild, watched_files)
     }
 
@@ -75,7 +75,7 @@ impl Session {
     }
 
     /// Returns the session of some of the command's runs, which can be canceled without the others.
-    pub fn part(&self) -> Session {
+    pub(crate) fn part(&self) -> Session {
         Session {
             cancellation: self.cancellation.child(),
             builds: self.builds.clone(),
@@ -83,7 +83,7 @@ impl Session {
     }
 
     /// Runs `command`, while another thread looks for changes of the programs.
-    pub fn run<T>(&self, command: impl FnOnce() -> T) -> T {
+    pub(crate) fn run<T>(&self, command: impl FnOnce() -> T) -> T {
         thread::scope(|threads| {
             // The thread ends when this closure drops the sender.
             let (_sender, end) = mpsc::channel();
@@ -99,7 +99,7 @@ impl Session {
     /// # Errors
     ///
     /// Returns an error if there is no build yet, and the program cannot be run.
-    pub fn program(&self, path: &Path, arguments: &[String]) -> Result<Arc<Program>> {
+    pub(crate) fn program(&self, path: &Path, arguments: &[String]) -> Result<Arc<Program>> {
         let mut programs = self.builds.as_deref().map(Builds::programs);
         let absolute_path = std::path::absolute(path).unwrap_or_default();
         for program in programs.as_deref().into_iter().flatten() {
@@ -139,7 +139,7 @@ impl Session {
     }
 
     /// Returns the program that the session saw first.
-    pub fn first_program(&self) -> Option<Arc<Program>> {
+    pub(crate) fn first_program(&self) -> Option<Arc<Program>> {
         self.builds.as_ref()?.programs().first().cloned()
     }
 }
@@ -191,7 +191,7 @@ impl Builds {
 }
 
 /// Returns a path relative to the working directory, if it is inside.
-pub fn short_path(path: &Path) -> &Path {
+pub(crate) fn short_path(path: &Path) -> &Path {
     let directory = std::env::current_dir().unwrap_or_default();
     path.strip_prefix(directory)
         .or(path.strip_prefix("."))

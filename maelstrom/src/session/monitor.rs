@@ -20,11 +20,11 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A shared handle to the [`Status`] of one run. The default monitor has no name, and prints nothing.
 #[derive(Clone, Debug, Default)]
-pub struct Monitor(Arc<Mutex<Status>>);
+pub(crate) struct Monitor(Arc<Mutex<Status>>);
 
 /// What a run is doing.
 #[derive(Debug, Default)]
-pub struct Status {
+pub(crate) struct Status {
     /// The name of the run, such as `broadcast-3c, seed 6`.
     pub name: Option<String>,
     /// The work that follows the run itself, such as `checking`. It may include replays.
@@ -51,7 +51,7 @@ pub struct Status {
 
 /// A run in the store whose verdict has not been printed.
 #[derive(Clone, Debug)]
-pub struct Unfinished {
+pub(crate) struct Unfinished {
     pub directory: PathBuf,
     pub record: RunRecord,
     /// Whether the history is incomplete too.
@@ -59,18 +59,18 @@ pub struct Unfinished {
 }
 
 impl Monitor {
-    pub fn named(name: String) -> Monitor {
+    pub(crate) fn named(name: String) -> Monitor {
         let monitor = Monitor::default();
         monitor.status().name = Some(name);
         monitor
     }
 
-    pub fn status(&self) -> MutexGuard<'_, Status> {
+    pub(crate) fn status(&self) -> MutexGuard<'_, Status> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Begins a [step](Status::step).
-    pub fn begin(&self, step: &'static str) {
+    pub(crate) fn begin(&self, step: &'static str) {
         let mut status = self.status();
         status.step = Some(step);
         status.position = None;
@@ -78,14 +78,14 @@ impl Monitor {
     }
 
     /// Forgets an earlier run, so that the next one does not count as its replay.
-    pub fn restart(&self) {
+    pub(crate) fn restart(&self) {
         let mut status = self.status();
         status.step = None;
         status.checked = None;
     }
 
     /// Records a result of the run that may still lack its explanation.
-    pub fn publish(&self, result: RunResult) {
+    pub(crate) fn publish(&self, result: RunResult) {
         let mut status = self.status();
         status.checked = Some(result);
         status.has_news = true;
@@ -95,7 +95,7 @@ impl Monitor {
 impl Status {
     /// Records how far the run or its replay has come. `repeating_message` is slow, and is called once a second.
     /// `real_time_scale` is `None` in a simulation.
-    pub fn reach(
+    pub(crate) fn reach(
         &mut self,
         position: Position,
         real_time_scale: Option<TimerScale>,
@@ -115,12 +115,12 @@ impl Status {
     }
 
     /// Returns whether the nodes of the run, or of a replay, are running.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.position.is_some()
     }
 
     /// Returns a line that says where the run was interrupted, unless the run has no name.
-    pub fn interruption(&self) -> Option<String> {
+    pub(crate) fn interruption(&self) -> Option<String> {
         let line = format!("Interrupted {} ({}).", self.name.as_ref()?, self.activity());
         Some(match &self.repetition {
             Some(repetition) => format!("{line} {repetition}"),
@@ -138,7 +138,7 @@ impl Status {
 
     /// Returns a text such as `7.0 of 30 s simulated`, `recovery check, at 31.5 s` or `writing the
     /// report`.
-    pub fn activity(&self) -> String {
+    pub(crate) fn activity(&self) -> String {
         let Some(position) = self.position() else {
             return self.step.unwrap_or("starting").to_owned();
         };
@@ -156,7 +156,7 @@ impl Status {
     }
 
     /// Returns the fraction of its planned time that the run has reached.
-    pub fn fraction(&self) -> f64 {
+    pub(crate) fn fraction(&self) -> f64 {
         if self.step.is_some() {
             return 1.0;
         }

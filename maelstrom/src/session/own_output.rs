@@ -20,7 +20,7 @@ pub(super) struct OwnOutput {
 impl OwnOutput {
     /// Follows stdout and stderr through the processes that read them, such as `tee`. Without
     /// `/proc`, only the two streams themselves are found.
-    pub fn find() -> OwnOutput {
+    pub(super) fn find() -> OwnOutput {
         let mut output = OwnOutput::default();
         for stream in [io::stdout().as_fd(), io::stderr().as_fd()] {
             let file = stream.try_clone_to_owned().map(File::from);
@@ -37,11 +37,11 @@ impl OwnOutput {
     }
 
     /// Returns whether the output goes to a pipe.
-    pub fn is_piped(&self) -> bool {
+    pub(super) fn is_piped(&self) -> bool {
         !self.pipes.is_empty()
     }
 
-    pub fn reaches(&self, file: &Path) -> bool {
+    pub(super) fn reaches(&self, file: &Path) -> bool {
         file.metadata()
             .is_ok_and(|file| self.files.contains(&identity(&file)))
     }

@@ -12,7 +12,7 @@ use super::{Files, SharedFiles};
 
 /// One build of a program.
 #[derive(Debug)]
-pub struct Program {
+pub(crate) struct Program {
     pub build: Build,
     pub files: Files,
     /// The files whose changes do not stop the command.
@@ -25,7 +25,7 @@ pub struct Program {
 
 impl Program {
     /// Notes that a cluster has started, or has failed to start.
-    pub fn finish_start(&self) {
+    pub(crate) fn finish_start(&self) {
         self.written_at_start.get_or_init(|| {
             self.snapshots
                 .iter()
@@ -36,12 +36,12 @@ impl Program {
     }
 
     /// Returns whether any file that Eddy knows of has new contents, so that a replay may run other code than its run.
-    pub fn has_changed(&self) -> bool {
+    pub(crate) fn has_changed(&self) -> bool {
         self.build.changed_file().is_some() || self.snapshots.iter().any(Snapshot::has_changed)
     }
 
     /// Returns the guessed files that have been edited since the first cluster started.
-    pub fn edited_files(&self) -> impl Iterator<Item = &Path> {
+    pub(crate) fn edited_files(&self) -> impl Iterator<Item = &Path> {
         let products = self.written_at_start.get();
         self.snapshots
             .iter()

@@ -49,12 +49,12 @@ pub(super) struct SharedFiles {
 
 impl Program {
     /// Notes that a run of the program begins.
-    pub fn count_run(&self) {
+    pub(crate) fn count_run(&self) {
         self.shared_files.run_count.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Prints a note, at most once, if `run` did not pass and the nodes seem to keep files in their working directory.
-    pub fn note_shared_files(&self, run: &RunResult, bench: Bench) {
+    pub(crate) fn note_shared_files(&self, run: &RunResult, bench: Bench) {
         let search = &self.shared_files;
         let is_in_doubt = matches!(
             run.conclusion(),
@@ -95,7 +95,7 @@ impl Program {
 }
 
 impl SharedFiles {
-    pub fn from_now() -> SharedFiles {
+    pub(super) fn from_now() -> SharedFiles {
         SharedFiles {
             since: SystemTime::now(),
             run_count: AtomicU64::new(0),

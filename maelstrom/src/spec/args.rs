@@ -14,7 +14,7 @@ use crate::workload::{OptionSpec, Workloads};
 
 /// The arguments of `eddy test`.
 #[derive(Args)]
-pub struct TestArgs {
+pub(crate) struct TestArgs {
     /// A challenge (1 to 6c), a group of challenges such as 3, or a test suite such as lin-kv-partition
     #[arg(index = 1, value_name = "CHALLENGE")]
     pub words: Vec<String>,
@@ -55,7 +55,7 @@ impl TestArgs {
 
     /// Returns the test configuration and the reporting options. As in Maelstrom, the positional arguments (`words`)
     /// are passed to the node program. This method does not interpret them as challenge names.
-    pub fn into_parts(mut self) -> (TestConfig, Reporting) {
+    pub(crate) fn into_parts(mut self) -> (TestConfig, Reporting) {
         self.config.node_args.splice(..0, self.words);
         (self.config, self.reporting)
     }
@@ -68,7 +68,10 @@ impl TestConfig {
     ///
     /// Returns an error if `eddy test` does not accept an argument, or if the argument is not allowed in a suite (for
     /// example, `--bin`).
-    pub fn from_suite_options(arguments: &[String], workbench: &Workbench) -> Result<TestConfig> {
+    pub(crate) fn from_suite_options(
+        arguments: &[String],
+        workbench: &Workbench,
+    ) -> Result<TestConfig> {
         let (config, reporting) =
             TestArgs::parse(arguments.iter().map(Into::into), workbench)?.into_parts();
         let suite_advice = "give it to `eddy suite` itself, before the --";
@@ -109,7 +112,7 @@ fn error_summary(error: &clap::Error) -> String {
 
 /// Adds the options of all workloads to `command`. If several workloads declare the same option, it is added once. As
 /// in Maelstrom, a test accepts the options of every workload, but uses only those of its own workload.
-pub fn with_workload_options(command: Command, workloads: &Workloads) -> Command {
+pub(crate) fn with_workload_options(command: Command, workloads: &Workloads) -> Command {
     let options = all_options(workloads).into_values();
     options.fold(command, |command, (spec, workload_names)| {
         command.arg(option_to_arg(spec, &workload_names.join(", ")))
@@ -138,7 +141,7 @@ fn option_to_arg(spec: OptionSpec, workload_names: &str) -> Arg {
 }
 
 /// Returns the workload options that the user set, as a map from option name to value.
-pub fn workload_option_values(
+pub(crate) fn workload_option_values(
     matches: &ArgMatches,
     workloads: &Workloads,
 ) -> BTreeMap<String, String> {

@@ -38,7 +38,7 @@ pub(super) const OUTPUT_HEADING: &str = "Output";
 /// [layered over](TestConfig::layered_over) another, and override only the options that were given.
 /// [`resolve`](TestConfig::resolve) fills in the defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
-pub struct TestConfig {
+pub(crate) struct TestConfig {
     /// The program to run as each node
     #[arg(long, value_name = "FILE", required = true, display_order = 0)]
     pub bin: Option<PathBuf>,
@@ -205,7 +205,7 @@ pub struct TestConfig {
 impl TestConfig {
     /// Combines two configurations. The options that are set in `self` override those in `base`. The exceptions are the
     /// lists `node` and `node_args`, which are appended to the lists in `base`.
-    pub fn layered_over(self, base: TestConfig) -> TestConfig {
+    pub(crate) fn layered_over(self, base: TestConfig) -> TestConfig {
         let mut workload_options = base.workload_options;
         workload_options.extend(self.workload_options);
         TestConfig {
@@ -248,12 +248,12 @@ impl TestConfig {
     }
 
     /// Returns whether the program runs in virtual time.
-    pub fn is_simulated(&self) -> bool {
+    pub(crate) fn is_simulated(&self) -> bool {
         self.simulation_option().is_some()
     }
 
     /// Returns the first option that makes the program run in virtual time, if there is one.
-    pub fn simulation_option(&self) -> Option<&'static str> {
+    pub(crate) fn simulation_option(&self) -> Option<&'static str> {
         [
             ("--simulate", self.simulate),
             ("--preempt", self.preempt),
@@ -267,22 +267,22 @@ impl TestConfig {
 
     /// Returns the path of the node program. The path is empty only for `eddy live NAME`, which runs a built-in
     /// solution.
-    pub fn program(&self) -> &Path {
+    pub(crate) fn program(&self) -> &Path {
         self.bin.as_deref().unwrap_or(Path::new(""))
     }
 
     /// Returns the command that starts a node, or an error if the program cannot run.
-    pub fn command(&self) -> anyhow::Result<Command> {
+    pub(crate) fn command(&self) -> anyhow::Result<Command> {
         Command::new(self.program(), self.node_args.clone())
     }
 
     /// Returns the name of the workload. As in Maelstrom, the default is `lin-kv`.
-    pub fn workload(&self) -> &str {
+    pub(crate) fn workload(&self) -> &str {
         self.workload.as_deref().unwrap_or("lin-kv")
     }
 
     /// Returns the options for the built-in services, such as `lww-kv`.
-    pub fn services(&self) -> ServiceOptions {
+    pub(super) fn services(&self) -> ServiceOptions {
         let lww_kv = match self.lww_kv.as_deref() {
             Some("merging") => Merges::Kept,
             _ => Merges::default(),
@@ -291,40 +291,40 @@ impl TestConfig {
     }
 
     /// Returns the value of `--seed`, or a random seed if the option is not set.
-    pub fn first_seed(&self) -> Seed {
+    pub(crate) fn first_seed(&self) -> Seed {
         self.seed.map_or_else(Seed::from_entropy, Seed)
     }
 
     /// Returns the value of `--timer-scale`, which is 1 by default.
-    pub fn timer_scale(&self) -> TimerScale {
+    pub(crate) fn timer_scale(&self) -> TimerScale {
         self.timer_scale.unwrap_or(TimerScale::ONE)
     }
 
     /// Returns whether `--timer-scale` changes the test.
-    pub fn scales_timers(&self) -> bool {
+    pub(crate) fn scales_timers(&self) -> bool {
         self.timer_scale() != TimerScale::ONE
     }
 
     /// Returns the names of the faults.
-    pub fn faults(&self) -> Vec<String> {
+    pub(crate) fn faults(&self) -> Vec<String> {
         self.nemesis.clone().unwrap_or_default()
     }
 
     /// Returns whether `--nemesis` includes this fault.
-    pub fn has_fault(&self, name: &str) -> bool {
+    pub(crate) fn has_fault(&self, name: &str) -> bool {
         self.nemesis.iter().flatten().any(|fault| fault == name)
     }
 
     /// Returns whether this configuration injects a kind of fault that `base` does not. A schedule and preemption count
     /// as faults.
-    pub fn adds_faults_to(&self, base: &TestConfig) -> bool {
+    pub(crate) fn adds_faults_to(&self, base: &TestConfig) -> bool {
         self.faults().iter().any(|name| !base.has_fault(name))
             || self.schedule.is_some()
             || self.preempt
     }
 
     /// Returns whether any fault kills or pauses nodes. A killed or paused node cannot answer its clients.
-    pub fn stops_nodes(&self) -> bool {
+    pub(crate) fn stops_nodes(&self) -> bool {
         self.crashes.is_some()
             || self.has_fault(KILL_FAULT)
             || self.has_fault("pause")
@@ -332,18 +332,18 @@ impl TestConfig {
     }
 
     /// Returns whether the first node is paused for the rest of the load. That fault is the same in every run.
-    pub fn pauses_first_node(&self) -> bool {
+    pub(crate) fn pauses_first_node(&self) -> bool {
         self.has_fault("pause-first")
     }
 
     /// Returns the mean duration of a fault, and of the gap between two faults.
-    pub fn nemesis_interval(&self) -> Duration {
+    pub(super) fn nemesis_interval(&self) -> Duration {
         self.nemesis_interval.unwrap_or(DEFAULT_NEMESIS_INTERVAL)
     }
 
     /// Returns the adversary if `--nemesis` includes it. The adversary is a nemesis that watches the run to choose its
     /// faults. If `--nemesis` also includes `kill`, the adversary decides when to kill nodes.
-    pub fn adversary(&self) -> Option<Adversary> {
+    pub(super) fn adversary(&self) -> Option<Adversary> {
         if !self.has_fault(Adversary::NAME) {
             None
         } else if self.has_fault(KILL_FAULT) {
@@ -355,7 +355,7 @@ impl TestConfig {
 
     /// Returns the names of the faults that start and stop on a timer. The adversary is not such a fault. If the
     /// adversary is enabled, `kill` is excluded too, because the adversary then decides when to kill nodes.
-    pub fn periodic_faults(&self) -> Vec<String> {
+    pub(crate) fn periodic_faults(&self) -> Vec<String> {
         let mut faults = self.faults();
         if self.adversary().is_some() {
             faults.retain(|name| name != Adversary::NAME && name != KILL_FAULT);

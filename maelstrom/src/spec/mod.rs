@@ -4,7 +4,7 @@
 //! *resolved* into a [`TestSpec`]: defaults are filled in, and the options are validated. Third, the `TestSpec` is
 //! combined with a seed to give the [`RunPlan`] for one run. Nothing here starts a node.
 
-pub mod args;
+pub(crate) mod args;
 mod command_line;
 mod config;
 mod node_names;
@@ -16,25 +16,26 @@ mod run_plan;
 mod seeds;
 mod suite_tag;
 mod swarm;
-pub mod values;
+pub(crate) mod values;
 
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use args::TestArgs;
-pub use command_line::{
+pub(crate) use args::TestArgs;
+pub(crate) use command_line::shell_quote;
+pub(crate) use command_line::{
     command_line, command_line_without_seed, own_program_name, own_program_name_elsewhere,
-    shell_quote, with_flag,
+    with_flag,
 };
-pub use config::TestConfig;
-pub use official::{Conditions, OfficialTest, displayed_options, official_tests};
-pub use record::build_record;
-pub use reporting::{Output, Reporting, Verbosity};
-pub use run_plan::RunPlan;
-pub use seeds::Seeds;
-pub use suite_tag::SuiteTag;
+pub(crate) use config::TestConfig;
+pub(crate) use official::{Conditions, OfficialTest, displayed_options, official_tests};
+pub(crate) use record::build_record;
+pub(crate) use reporting::{Output, Reporting, Verbosity};
+pub(crate) use run_plan::RunPlan;
+pub(crate) use seeds::Seeds;
+pub(crate) use suite_tag::SuiteTag;
 
 use crate::Workbench;
 use crate::history::read_text;
@@ -51,11 +52,11 @@ use values::{Concurrency, reject_typographic_dashes};
 
 /// The time limit for an interactive cluster (`eddy live`). Such a cluster should run until the user stops it, so the
 /// limit is a full day.
-pub const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
+pub(crate) const ENDLESS_TIME_LIMIT: Duration = Duration::from_secs(86_400);
 
 /// A test whose options have been resolved and validated.
 #[derive(Clone, Debug)]
-pub struct TestSpec {
+pub(crate) struct TestSpec {
     /// The options that were explicitly specified. Defaults are not filled in.
     pub config: TestConfig,
     /// The workload.
@@ -90,7 +91,7 @@ impl TestSpec {
     /// # Errors
     ///
     /// Returns an error if the arguments are not valid test options, or if they conflict.
-    pub fn parse(
+    pub(crate) fn parse(
         arguments: impl IntoIterator<Item = OsString>,
         workbench: &Workbench,
     ) -> anyhow::Result<TestSpec> {
@@ -103,24 +104,24 @@ impl TestSpec {
     /// # Errors
     ///
     /// Returns an error if the program could not be run at any time since the test was resolved.
-    pub fn program(&self) -> anyhow::Result<Arc<Program>> {
+    pub(crate) fn program(&self) -> anyhow::Result<Arc<Program>> {
         self.session
             .program(self.config.program(), &self.config.node_args)
     }
 
     /// Returns whether a node may have run another build than the one under test. If so, the command is canceled.
-    pub fn has_lost_build(&self) -> bool {
+    pub(crate) fn has_lost_build(&self) -> bool {
         self.program()
             .is_ok_and(|program| program.build.locate().is_err())
     }
 
     /// Returns the faults that are available to a run of this test with these settings.
-    pub fn faults_for(&self, settings: &Settings) -> Faults {
+    pub(crate) fn faults_for(&self, settings: &Settings) -> Faults {
         available_faults(&self.common_faults, &self.workload, settings)
     }
 
     /// Returns a warning for each specified option that has no effect on this test.
-    pub fn ineffective_options(&self) -> Vec<String> {
+    pub(crate) fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
         let mut warnings: Vec<String> = config
             .workload_options
@@ -162,7 +163,7 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if `--nemesis-interval` is set, and the adversary is the only fault.
-    pub fn check_interval(&self) -> Result<(), &'static str> {
+    pub(crate) fn check_interval(&self) -> Result<(), &'static str> {
         if self.adversary().is_some()
             && self.periodic_faults().is_empty()
             && self.nemesis_interval.is_some()
@@ -179,7 +180,7 @@ impl TestConfig {
     /// # Errors
     ///
     /// Returns an error if options conflict, the workload is unknown, or the file for `--nodes-file` cannot be read.
-    pub fn resolve(self, workbench: &Workbench) -> Result<TestSpec, String> {
+    pub(crate) fn resolve(self, workbench: &Workbench) -> Result<TestSpec, String> {
         let workload = workbench.workloads.find(self.workload())?;
         let nodes = node_names(&self)?;
         reject_typographic_dashes(&self.node_args)?;
@@ -320,7 +321,7 @@ fn available_faults(common: &Faults, workload: &AnyWorkload, settings: &Settings
 }
 
 /// Returns whether a workload declares the option `name`.
-pub fn has_option(workload: &AnyWorkload, name: &str) -> bool {
+pub(crate) fn has_option(workload: &AnyWorkload, name: &str) -> bool {
     workload.options().iter().any(|option| option.name == name)
 }
 
@@ -337,7 +338,7 @@ mod tests {
 
     impl TestSpec {
         /// Parses options that are separated by spaces.
-        pub fn example(options: &str) -> anyhow::Result<TestSpec> {
+        pub(crate) fn example(options: &str) -> anyhow::Result<TestSpec> {
             let words = options.split_whitespace().map(Into::into);
             TestSpec::parse(words, &Workbench::new())
         }

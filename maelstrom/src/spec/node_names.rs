@@ -19,7 +19,7 @@ const NAME_BYTES_MAX: usize = 64;
 /// # Errors
 ///
 /// Returns an error if the `--nodes-file` is unreadable or lists no nodes, or if a name is invalid or repeated.
-pub fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
+pub(super) fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
     let has_names =
         config.nodes_file.is_some() || config.nodes.is_some() || !config.node.is_empty();
     let default_count = match config.crashes {

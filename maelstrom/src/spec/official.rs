@@ -28,7 +28,7 @@ const UNRECORDED_OPTIONS: [&str; 7] = [
 
 /// The official test for one of Fly.io's challenges.
 #[derive(Clone, Debug)]
-pub struct OfficialTest {
+pub(crate) struct OfficialTest {
     /// The suite (a named test configuration) that defines the test.
     pub suite: Suite,
     /// The suite's options, normalized so that they can be compared with a run's options.
@@ -36,7 +36,7 @@ pub struct OfficialTest {
 }
 
 /// Returns the official tests, in challenge order.
-pub fn official_tests() -> &'static [OfficialTest] {
+pub(crate) fn official_tests() -> &'static [OfficialTest] {
     static TESTS: LazyLock<Vec<OfficialTest>> = LazyLock::new(|| {
         let parse_test = |suite: Suite| OfficialTest {
             conditions: conditions_of_suite(&suite),
@@ -82,7 +82,7 @@ pub(super) fn matching_suites(record: &RunRecord) -> Vec<Suite> {
 
 impl TestSpec {
     /// Returns this test's options, normalized for comparison.
-    pub fn conditions(&self) -> Conditions {
+    pub(super) fn conditions(&self) -> Conditions {
         let interval = self.config.nemesis_interval().as_secs_f64();
         Conditions::from_options(&RunRecord {
             latency_dist: Some(self.latency.distribution().to_string()),
@@ -93,7 +93,7 @@ impl TestSpec {
     }
 
     /// Returns whether this test has the options of `suite`, which must be built in.
-    pub fn has_options_of(&self, suite: &Suite) -> bool {
+    pub(crate) fn has_options_of(&self, suite: &Suite) -> bool {
         !self.has_interventions()
             && !self.config.scales_timers()
             && self.conditions() == conditions_of_suite(suite)
@@ -107,7 +107,7 @@ impl TestSpec {
 
     /// Returns the challenges whose official test matches this test, regardless of the node program
     /// and the scale of its timers.
-    pub fn challenges(&self) -> Vec<Suite> {
+    pub(crate) fn challenges(&self) -> Vec<Suite> {
         if self.has_interventions() {
             return Vec::new();
         }
@@ -123,7 +123,7 @@ impl TestSpec {
 /// The options that define a test. Two runs count as the same test if their conditions are equal. The program, the seed
 /// and the names of the nodes do not matter.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Conditions {
+pub(crate) struct Conditions {
     node_count: usize,
     /// All options other than the node count. Fields that must not affect the comparison, such as the seed, are reset
     /// to their defaults.
@@ -133,7 +133,7 @@ pub struct Conditions {
 impl Conditions {
     /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used one of the
     /// [`UNRECORDED_OPTIONS`], because `record` does not fully describe such a run.
-    pub fn of(record: &RunRecord) -> Option<Conditions> {
+    pub(crate) fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let has_unrecorded_option = words
             .iter()
@@ -147,7 +147,7 @@ impl Conditions {
     }
 
     /// Returns whether the test has partitions.
-    pub fn has_partitions(&self) -> bool {
+    pub(crate) fn has_partitions(&self) -> bool {
         self.record.faults.iter().any(|name| name == "partition")
     }
 
@@ -196,7 +196,7 @@ fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
 }
 
 /// Returns the names and values of a run's options. Of the workload options, only the applicable ones are included.
-pub fn displayed_options(record: &RunRecord) -> Vec<(String, String)> {
+pub(crate) fn displayed_options(record: &RunRecord) -> Vec<(String, String)> {
     let mut record = record.clone();
     record.options = applicable_options(&record);
     record.options()

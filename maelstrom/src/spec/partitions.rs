@@ -25,7 +25,7 @@ fn sample_seeds() -> impl Iterator<Item = Seed> {
 impl TestSpec {
     /// Returns whether the run with `seed` exercises both partitions and recovery. A test without partitions has
     /// nothing to exercise, so the result is then always true.
-    pub fn exercises_partitions(&self, seed: Seed) -> bool {
+    pub(crate) fn exercises_partitions(&self, seed: Seed) -> bool {
         let time_limit = self.settings.time_limit;
         self.partitioning_nemesis(seed).is_none_or(|nemesis| {
             let time = nemesis.time_partitioned(&self.settings.nodes, seed, time_limit);
@@ -34,7 +34,7 @@ impl TestSpec {
     }
 
     /// Returns whether some seeds [exercise partitions](TestSpec::exercises_partitions) and others do not.
-    pub fn has_weak_seeds(&self) -> bool {
+    pub(crate) fn has_weak_seeds(&self) -> bool {
         sample_seeds().any(|seed| self.exercises_partitions(seed))
             && sample_seeds().any(|seed| !self.exercises_partitions(seed))
     }
@@ -43,7 +43,7 @@ impl TestSpec {
     /// repair what that partition drops, so only nodes that retry converge.
     ///
     /// Returns `None` for any other test, and for a test without partitions.
-    pub fn seed_that_ends_split(&self) -> Option<Seed> {
+    pub(crate) fn seed_that_ends_split(&self) -> Option<Seed> {
         if !self.config.has_fault("partition") || self.config.swarm || self.challenges().is_empty()
         {
             return None;

@@ -8,7 +8,7 @@ use eddy_harness::run::store::RunRecord;
 
 /// Builds the record for a run. The record gives the current time as the
 /// run's start time.
-pub fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
+pub(crate) fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
     let spec = run.test;
     let seed = run.seed;
     let config = &spec.config;

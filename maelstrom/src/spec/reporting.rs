@@ -9,7 +9,7 @@ use super::values::{parse_jobs, parse_positive};
 
 /// The options for printing results, for parallel runs, and for shrinking (minimizing) a failed run.
 #[derive(Args, Clone, Debug)]
-pub struct Reporting {
+pub(crate) struct Reporting {
     /// If a run fails, search for the smallest run that fails in the same way
     #[arg(long, conflicts_with = "json", display_order = 4)]
     pub shrink: bool,
@@ -41,7 +41,7 @@ pub struct Reporting {
 
 impl Reporting {
     /// Returns how much to print during a run.
-    pub fn verbosity(&self) -> Verbosity {
+    pub(crate) fn verbosity(&self) -> Verbosity {
         if self.quiet {
             Verbosity::Quiet
         } else {
@@ -50,14 +50,14 @@ impl Reporting {
     }
 
     /// Returns the output format for the results.
-    pub fn output(&self) -> Output {
+    pub(crate) fn output(&self) -> Output {
         Output::of(self.json, self.verbose)
     }
 }
 
 /// The output format for the results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Output {
+pub(crate) enum Output {
     /// A summary that fits on a screen.
     Summary,
     /// The summary, plus all results as EDN.
@@ -68,7 +68,7 @@ pub enum Output {
 
 impl Output {
     /// Returns the format that `--json` and `--verbose` select.
-    pub fn of(json: bool, verbose: bool) -> Output {
+    pub(crate) fn of(json: bool, verbose: bool) -> Output {
         match (json, verbose) {
             (true, _) => Output::Json,
             (false, true) => Output::Verbose,
@@ -79,7 +79,7 @@ impl Output {
 
 /// How much is printed to standard error during a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verbosity {
+pub(crate) enum Verbosity {
     /// Print the full log. If standard error is a terminal, also show a progress bar.
     Log,
     /// Print only warnings. If standard error is a terminal, also show a progress bar.

@@ -25,7 +25,7 @@ use eddy_harness::run::phases::{Plan, StormPolicy};
 use eddy_harness::tools::text::counted;
 
 /// The parameters of one run of a test.
-pub struct RunPlan<'a> {
+pub(crate) struct RunPlan<'a> {
     pub test: &'a TestSpec,
     pub seed: Seed,
     pub settings: Settings,
@@ -40,7 +40,7 @@ pub struct RunPlan<'a> {
 
 impl TestSpec {
     /// Returns a copy of this test with `reduction` applied.
-    pub fn reduced(&self, reduction: &Reduction) -> TestSpec {
+    pub(crate) fn reduced(&self, reduction: &Reduction) -> TestSpec {
         let mut reduced = self.clone();
         reduced.config.shrunk = Some(reduction.clone());
         reduced
@@ -53,7 +53,7 @@ impl RunPlan<'_> {
     /// # Errors
     ///
     /// Returns an error if the test's reduction is incompatible with the workload or the timed commands.
-    pub fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
+    pub(crate) fn new(test: &TestSpec, seed: Seed) -> Result<RunPlan<'_>, String> {
         let mut run_plan = RunPlan {
             test,
             seed,
@@ -125,7 +125,7 @@ impl RunPlan<'_> {
     }
 
     /// Returns the plan that the runner executes. Message recording is turned off in this plan.
-    pub fn runner_plan(&self) -> Plan {
+    pub(crate) fn runner_plan(&self) -> Plan {
         let TestSpec {
             config, workload, ..
         } = self.test;
@@ -172,7 +172,7 @@ impl RunPlan<'_> {
 
     /// Returns the runner's plan without the convergence check. This suits a replay that needs only the history and the
     /// messages.
-    pub fn replay_plan(&self) -> Plan {
+    pub(crate) fn replay_plan(&self) -> Plan {
         Plan {
             checks_convergence: false,
             ..self.runner_plan()
@@ -202,7 +202,7 @@ impl RunPlan<'_> {
     /// Returns the official suites that this run matches. An *official suite* is one of Fly.io's challenges, with its
     /// options and its limits on the metrics. The list is empty for a swarm run or a reduced run, because such runs
     /// deviate from the test's options. It is also empty if the timers are scaled.
-    pub fn official_suites(&self) -> &[Suite] {
+    pub(crate) fn official_suites(&self) -> &[Suite] {
         if self.deviates_from_options() || self.test.config.scales_timers() {
             &[]
         } else {
@@ -212,7 +212,7 @@ impl RunPlan<'_> {
 
     /// Returns the suites to store with this run. Like [`RunPlan::official_suites`], the list is empty for a swarm run
     /// or a reduced run.
-    pub fn suite_tags(&self) -> &[SuiteTag] {
+    pub(crate) fn suite_tags(&self) -> &[SuiteTag] {
         if self.deviates_from_options() {
             &[]
         } else {
@@ -250,7 +250,7 @@ impl RunPlan<'_> {
     }
 
     /// Returns a one-line description of the run's parameters, except for the seed.
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let config = &self.test.config;
         let settings = &self.settings;
         let duration = if self.test.settings.time_limit == ENDLESS_TIME_LIMIT {
@@ -298,7 +298,7 @@ impl RunPlan<'_> {
     }
 
     /// Returns the names of the faults. In a swarm, each name includes the sampled severity and timing.
-    pub fn fault_names(&self) -> Vec<String> {
+    pub(super) fn fault_names(&self) -> Vec<String> {
         if self.swarm_sample.is_some() {
             self.schedules().iter().map(Schedule::to_string).collect()
         } else {

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 /// The value of `--seeds`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Seeds {
+pub(crate) enum Seeds {
     /// How many consecutive seeds to use. The count is at least 1.
     Count(u64),
     /// A nonempty range of seeds. On the command line, a range such as `201..400` includes both ends.
@@ -20,7 +20,7 @@ impl Seeds {
     /// # Errors
     ///
     /// Returns an error if both a range and a first seed are given, or if the last seed does not fit in 64 bits.
-    pub fn resolve(&self, first: Option<u64>) -> Result<RangeInclusive<u64>, String> {
+    pub(crate) fn resolve(&self, first: Option<u64>) -> Result<RangeInclusive<u64>, String> {
         match (self, first) {
             (Seeds::Range(range), None) => Ok(range.clone()),
             (Seeds::Range(_), Some(_)) => Err(format!(

@@ -18,7 +18,7 @@ const FILE_NAME: &str = "suites.json";
 /// A suite that a run belongs to. A run has several tags if suites differ only in their targets, as 3d and 3e do.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(from = "StoredTag", into = "StoredTag")]
-pub struct SuiteTag {
+pub(crate) struct SuiteTag {
     /// The suite. In a stored run's tag, it has only the goals that were enforced.
     pub suite: Suite,
     /// Whether the user's options changed the challenge's official test.
@@ -47,7 +47,7 @@ struct StoredTag {
 impl SuiteTag {
     /// Returns the tags of a stored run. A run that was not started as a suite, or by an earlier release, belongs to
     /// the built-in suites that have its options.
-    pub fn of_run(directory: &RunDirectory, record: Option<&RunRecord>) -> Vec<SuiteTag> {
+    pub(crate) fn of_run(directory: &RunDirectory, record: Option<&RunRecord>) -> Vec<SuiteTag> {
         SuiteTag::read(directory).unwrap_or_else(|| {
             let suites = record.map_or_else(Vec::new, matching_suites);
             // A suite's goals were set for one program, and the options do not show whether it ran.
@@ -72,7 +72,7 @@ impl SuiteTag {
     /// # Errors
     ///
     /// Returns an error if the file cannot be written.
-    pub fn store(tags: &[SuiteTag], directory: &RunDirectory) -> Result<()> {
+    pub(crate) fn store(tags: &[SuiteTag], directory: &RunDirectory) -> Result<()> {
         if tags.is_empty() {
             return Ok(());
         }
@@ -82,7 +82,7 @@ impl SuiteTag {
     }
 
     /// Returns the names of the suites for a table, such as `3d, 3e`. Returns `None` if there are no tags.
-    pub fn format_names(tags: &[SuiteTag]) -> Option<String> {
+    pub(crate) fn format_names(tags: &[SuiteTag]) -> Option<String> {
         let first = tags.first()?;
         let names: Vec<&str> = tags.iter().map(|tag| tag.suite.short_name()).collect();
         let suffix = if first.has_custom_options {

@@ -31,7 +31,7 @@ const ADVERSARY_SEED_FRACTION: f64 = 0.5;
 impl TestConfig {
     /// Returns a warning for each of the user's options that a swarm replaces with a choice of its own. The swarm of a
     /// challenge may use the adversary without being asked to.
-    pub fn options_overridden_by_swarm(&self, is_challenge: bool) -> Vec<String> {
+    pub(crate) fn options_overridden_by_swarm(&self, is_challenge: bool) -> Vec<String> {
         let mut warnings = Vec::new();
         if !self.swarm {
             return warnings;

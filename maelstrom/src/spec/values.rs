@@ -10,14 +10,14 @@ use eddy_harness::tools::limits::{CLIENTS, Limit, MILLISECONDS, NODES, SECONDS_O
 /// The number of client threads, in total or per node. On the command line, the suffix `n` means "per node", as in
 /// `2n`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Concurrency {
+pub(crate) struct Concurrency {
     pub count: usize,
     pub per_node: bool,
 }
 
 impl Concurrency {
     /// Returns a concurrency of `count` client threads in total.
-    pub fn total(count: usize) -> Concurrency {
+    pub(crate) fn total(count: usize) -> Concurrency {
         Concurrency {
             count,
             per_node: false,
@@ -33,12 +33,12 @@ impl fmt::Display for Concurrency {
 
 /// The value of `--nemesis`, a comma-separated list of fault names. The alias hides the `Vec` from clap, which would
 /// otherwise expect the option to be repeated once per name.
-pub type FaultNames = Vec<String>;
+pub(crate) type FaultNames = Vec<String>;
 
 /// The value of `--nemesis` that stands for an empty list.
 const NO_FAULTS: &str = "none";
 
-pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
+pub(super) fn parse_faults(text: &str) -> Result<FaultNames, String> {
     let names: Vec<&str> = text
         .split(',')
         .map(str::trim)
@@ -56,7 +56,7 @@ pub fn parse_faults(text: &str) -> Result<FaultNames, String> {
 }
 
 /// Formats the value of `--nemesis`.
-pub fn format_faults(names: &[String]) -> String {
+pub(super) fn format_faults(names: &[String]) -> String {
     if names.is_empty() {
         NO_FAULTS.to_owned()
     } else {
@@ -82,12 +82,12 @@ fn parse_positive_up_to(limit: Limit, text: &str) -> Result<u64, String> {
 
 /// Parses a positive integer that counts either seconds or runs. Both counts have the same upper limit,
 /// `SECONDS_OR_RUNS`.
-pub fn parse_positive(text: &str) -> Result<u64, String> {
+pub(super) fn parse_positive(text: &str) -> Result<u64, String> {
     parse_positive_up_to(SECONDS_OR_RUNS, text)
 }
 
 /// Parses `--jobs` as Cargo does: a negative number leaves that many cores free.
-pub fn parse_jobs(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_jobs(text: &str) -> Result<u64, String> {
     let Some(free_cores) = text.strip_prefix('-') else {
         return parse_positive(text);
     };
@@ -96,13 +96,13 @@ pub fn parse_jobs(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a number of nodes.
-pub fn parse_node_count(text: &str) -> Result<u64, String> {
+pub(super) fn parse_node_count(text: &str) -> Result<u64, String> {
     parse_positive_up_to(NODES, text)
 }
 
 /// Checks that the number of client threads does not exceed the limit `CLIENTS`. The parser for `--concurrency` cannot
 /// check this, because the total also depends on the node count and the workload.
-pub fn check_client_count(settings: &Settings) -> Result<(), String> {
+pub(super) fn check_client_count(settings: &Settings) -> Result<(), String> {
     let clients = settings.concurrency;
     let nodes = settings.nodes.len();
     if CLIENTS.is_exceeded_by(clients) {
@@ -113,7 +113,7 @@ pub fn check_client_count(settings: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-pub fn parse_rate(text: &str) -> Result<f64, String> {
+pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
     let is_valid = |rate: &f64| rate.is_finite() && *rate >= 0.0;
     parse_validated(
         text,
@@ -122,17 +122,17 @@ pub fn parse_rate(text: &str) -> Result<f64, String> {
     )
 }
 
-pub fn parse_milliseconds(text: &str) -> Result<u64, String> {
+pub(super) fn parse_milliseconds(text: &str) -> Result<u64, String> {
     let expected = format!("a whole number of milliseconds from 0 to {MILLISECONDS}");
     parse_validated(text, |&ms| ms <= MILLISECONDS.get(), &expected)
 }
 
-pub fn parse_seed(text: &str) -> Result<u64, String> {
+pub(super) fn parse_seed(text: &str) -> Result<u64, String> {
     let expected = format!("a whole number from 0 to {}", u64::MAX);
     parse_validated(text, |_| true, &expected)
 }
 
-pub fn parse_interval(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_interval(text: &str) -> Result<Duration, String> {
     let number = |text: &str| text.parse::<f64>().ok();
     let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
     let seconds = number(numerator).zip(number(denominator));
@@ -144,7 +144,7 @@ pub fn parse_interval(text: &str) -> Result<Duration, String> {
     Ok(interval.min(Duration::from_secs(u32::MAX.into())))
 }
 
-pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
+pub(super) fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
     let (digits, per_node) = match text.strip_suffix('n') {
         Some(digits) => (digits, true),
         None => (text, false),
@@ -155,7 +155,7 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
 }
 
 /// Parses the value of `--label`, a name for the run. The name must be a single line.
-pub fn parse_label(text: &str) -> Result<String, String> {
+pub(super) fn parse_label(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.is_empty() || text.contains(char::is_control) {
         return Err("must be one line of text".to_owned());
@@ -165,7 +165,7 @@ pub fn parse_label(text: &str) -> Result<String, String> {
 
 /// Rejects arguments that begin with a typographic dash. Such an argument is usually an option that was copied from a
 /// web page. Without this check, Eddy would treat it as an argument for the node program.
-pub fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
+pub(super) fn reject_typographic_dashes(arguments: &[String]) -> Result<(), String> {
     const DASHES: [(char, &str); 4] = [
         ('\u{2013}', "an en dash"),
         ('\u{2014}', "an em dash"),

@@ -19,7 +19,7 @@ use crate::workload::{AnyWorkload, Decoder, Settings};
 
 /// Where a history comes from.
 #[derive(Clone, Copy)]
-pub enum Source<'a> {
+pub(crate) enum Source<'a> {
     /// The history is that of the run in this directory.
     Run(&'a RunDirectory),
     /// The history is a file in this directory. The user may have edited it, so Eddy's messages may not fit it.
@@ -30,7 +30,7 @@ pub enum Source<'a> {
 
 impl<'a> Source<'a> {
     /// Returns the directory that holds the history, if that may be a run's.
-    pub fn directory(self) -> Option<&'a RunDirectory> {
+    fn directory(self) -> Option<&'a RunDirectory> {
         match self {
             Source::Run(directory) | Source::FileIn(directory) => Some(directory),
             Source::File => None,
@@ -46,7 +46,7 @@ impl<'a> Source<'a> {
 }
 
 /// A stored history with Eddy's verdict and explanation.
-pub struct Analysis {
+pub(crate) struct Analysis {
     pub history: History,
     pub results: Results,
     pub warnings: Vec<Warning>,
@@ -62,7 +62,7 @@ pub struct Analysis {
 impl Analysis {
     /// Checks and explains a history. If the files of a Maelstrom run lack something that the check needs, the verdict
     /// is Maelstrom's.
-    pub fn new(
+    pub(crate) fn new(
         history: History,
         source: Source<'_>,
         workload: &AnyWorkload,
@@ -78,7 +78,7 @@ impl Analysis {
     }
 
     /// Like [`new`](Analysis::new), for `settings` that differ from the run's. Maelstrom's verdict does not apply to them.
-    pub fn with_other_options(
+    pub(crate) fn with_other_options(
         history: History,
         source: Source<'_>,
         workload: &AnyWorkload,
@@ -101,7 +101,7 @@ impl Analysis {
 impl RunResult {
     /// Adds Eddy's analysis to the result of a Maelstrom run. The verdict and the metrics remain Maelstrom's, but an
     /// anomaly that only Eddy finds still fails the run.
-    pub fn explained_by(self, analysis: &Analysis) -> RunResult {
+    pub(crate) fn explained_by(self, analysis: &Analysis) -> RunResult {
         let Analysis {
             results,
             history,

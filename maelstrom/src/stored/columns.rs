@@ -6,14 +6,14 @@ use super::StoredRun;
 use crate::results::{Latencies, Metric, NEVER, format_metric_value, never_seen_count};
 
 /// One quantile of one latency.
-pub struct LatencyColumn {
+pub(crate) struct LatencyColumn {
     latencies: Latencies,
     metric: Metric,
 }
 
 impl LatencyColumn {
     /// Returns a column for the median and the maximum of each latency by which some run is compared.
-    pub fn all_of<'a>(runs: impl IntoIterator<Item = &'a StoredRun>) -> Vec<LatencyColumn> {
+    pub(crate) fn all_of<'a>(runs: impl IntoIterator<Item = &'a StoredRun>) -> Vec<LatencyColumn> {
         let mut columns = BTreeMap::new();
         for latencies in runs.into_iter().map(StoredRun::latencies) {
             for metric in latencies.metrics() {
@@ -24,20 +24,20 @@ impl LatencyColumn {
         columns.into_values().collect()
     }
 
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         self.latencies.label(&self.metric)
     }
 
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         self.latencies.title(&self.metric)
     }
 
-    pub fn heading(&self) -> String {
+    pub(crate) fn heading(&self) -> String {
         self.latencies.heading(&self.metric)
     }
 
     /// Formats the run's value, if it has this latency.
-    pub fn cell(&self, run: &StoredRun) -> Option<String> {
+    pub(crate) fn cell(&self, run: &StoredRun) -> Option<String> {
         let metric = &self.metric;
         if run.latencies().latency_of(metric) != self.latencies.latency_of(metric) {
             return None;

@@ -9,7 +9,7 @@ use crate::history::{History, Kind};
 use crate::workload::Workloads;
 
 /// Returns the results in a run's directory, with the connected latencies if they can be measured.
-pub fn results_with_connected_latencies(
+pub(crate) fn results_with_connected_latencies(
     directory: &RunDirectory,
     history: &History,
 ) -> Option<Value> {

@@ -27,7 +27,7 @@ const STRICTER_RULES: [(&str, &str); 2] = [
 ];
 
 /// Returns whether Eddy's `results` prove an anomaly in a history that Maelstrom accepts.
-pub fn is_anomaly_missed(maelstrom: Verdict, results: &Results) -> bool {
+pub(crate) fn is_anomaly_missed(maelstrom: Verdict, results: &Results) -> bool {
     maelstrom == Verdict::Valid && has_anomaly(&results.workload_failures())
 }
 
@@ -45,7 +45,7 @@ pub(super) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, mis
 }
 
 /// Two different verdicts on one history.
-pub struct Disagreement {
+pub(crate) struct Disagreement {
     pub maelstrom: Verdict,
     pub eddy: Verdict,
     /// A clause that says why they differ.

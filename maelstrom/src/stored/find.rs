@@ -7,7 +7,7 @@ use walkdir::{DirEntry, WalkDir};
 
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
 /// itself the directory of a run.
-pub fn find_runs(store: &Path) -> Vec<PathBuf> {
+pub(crate) fn find_runs(store: &Path) -> Vec<PathBuf> {
     // A run's directory can contain one subdirectory of results per key. The search below would mistake those
     // subdirectories for runs.
     if is_run(store) {
@@ -34,7 +34,7 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
 
 /// Returns the runs in `directory`, newest first, if it is a store, contains one named `store`, or
 /// is the directory of one workload in a store.
-pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
+pub(crate) fn runs_within(directory: &Path) -> Vec<PathBuf> {
     if is_run(directory) {
         return Vec::new();
     }
@@ -66,7 +66,7 @@ fn runs_of_workload(directory: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the store of the run in `STORE/WORKLOAD/TIME`. If that is Maelstrom's store inside Eddy's, returns Eddy's.
-pub fn store_of(run: &Path) -> &Path {
+pub(crate) fn store_of(run: &Path) -> &Path {
     let store = run.ancestors().nth(2).unwrap_or(Path::new("/"));
     if store.ends_with(MAELSTROM_STORE) {
         store.ancestors().nth(2).unwrap_or(store)
@@ -76,7 +76,7 @@ pub fn store_of(run: &Path) -> &Path {
 }
 
 /// Returns whether two paths lead to the same run, possibly through a link such as `latest`.
-pub fn is_same_run(a: &Path, b: &Path) -> bool {
+pub(crate) fn is_same_run(a: &Path, b: &Path) -> bool {
     if a == b {
         return true;
     }
@@ -87,7 +87,7 @@ pub fn is_same_run(a: &Path, b: &Path) -> bool {
 }
 
 /// Returns whether a directory contains a run.
-pub fn is_run(path: &Path) -> bool {
+pub(crate) fn is_run(path: &Path) -> bool {
     let marker_files = ["test.json", "eddy.log", "jepsen.log"];
     RunDirectory::open(path).has_history()
         || marker_files.iter().any(|name| path.join(name).is_file())

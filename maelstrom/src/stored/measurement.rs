@@ -21,7 +21,7 @@ const ROUNDING_ERROR: f64 = 0.01;
 /// Whether a run counts in a comparison, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Status {
+pub(crate) enum Status {
     /// The run has metrics and revealed no bug.
     Counted,
     /// The run is in progress, the harness has failed, or the run's test was canceled.
@@ -50,7 +50,7 @@ impl Status {
 /// The metrics and the outcome of one run, for comparisons between builds.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Measurement {
+pub(crate) struct Measurement {
     /// The time of the run, in the format of the name of a run's directory.
     pub time: String,
     /// An ID that is shared by all runs of one test within one command. Only the metrics log
@@ -76,7 +76,7 @@ pub struct Measurement {
 
 impl Measurement {
     /// Describes a run that has just ended.
-    pub fn new(
+    pub(crate) fn new(
         result: &RunResult,
         bench: Bench,
         record: RunRecord,
@@ -101,13 +101,13 @@ impl Measurement {
     }
 
     /// Marks the run as a part of a canceled test, which no comparison uses.
-    pub fn cancel(&mut self) {
+    pub(crate) fn cancel(&mut self) {
         self.status = Status::Unfinished;
     }
 
     /// Describes a stored run. The bytes per operation are missing until
     /// [`Measurement::read_stored_messages`] adds them.
-    pub fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
+    pub(crate) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
         let bench = bench_of(directory, &record);
@@ -131,7 +131,7 @@ impl Measurement {
     }
 
     /// Adds the bytes per operation, if they are missing. This reads every stored message.
-    pub fn read_stored_messages(&mut self) {
+    pub(crate) fn read_stored_messages(&mut self) {
         if self.status == Status::Counted
             && self.value(&bytes_per_op()).is_none()
             && let Some(directory) = &self.directory
@@ -145,7 +145,7 @@ impl Measurement {
 
     /// Adds the connected latencies to a run that an earlier release has stored, if a comparison shows them. This reads
     /// its history.
-    pub fn read_connected_latencies(&mut self) {
+    pub(crate) fn read_connected_latencies(&mut self) {
         if self.latencies().metrics().iter().any(Metric::is_connected)
             && !self.has_connected_latency()
             && !self.has_never_seen_writes()
@@ -160,7 +160,7 @@ impl Measurement {
     }
 
     /// Returns whether the run's options allow faults.
-    pub fn has_faults(&self) -> bool {
+    fn has_faults(&self) -> bool {
         let injects_faults = |option: &String| {
             let name = option.split('=').next();
             matches!(name, Some("--schedule" | "--swarm" | "--crashes"))
@@ -169,7 +169,7 @@ impl Measurement {
     }
 
     /// Returns the latencies by which programs are compared in the run's test.
-    pub fn latencies(&self) -> Latencies {
+    pub(crate) fn latencies(&self) -> Latencies {
         let measured = Latencies::of_run(|metric| self.metrics.get(metric.name()).copied());
         match measured {
             Latencies::Stable if self.has_faults() => Latencies::Connected,
@@ -180,24 +180,24 @@ impl Measurement {
         }
     }
 
-    pub fn has_never_seen_writes(&self) -> bool {
+    pub(crate) fn has_never_seen_writes(&self) -> bool {
         self.metrics.contains_key(never_seen_count().name())
     }
 
-    pub fn has_connected_latency(&self) -> bool {
+    pub(crate) fn has_connected_latency(&self) -> bool {
         let connected = Metric::Max.connected();
         connected.is_some_and(|metric| self.metrics.contains_key(metric.name()))
     }
 
     /// Returns whether one command performed both runs, in one test of one program.
-    pub fn is_in_series_of(&self, other: &Measurement) -> bool {
+    pub(crate) fn is_in_series_of(&self, other: &Measurement) -> bool {
         self.series.is_some()
             && self.series == other.series
             && self.record.program_stamp == other.record.program_stamp
     }
 
     /// Returns whether both runs simulate the same seed.
-    pub fn has_seed_of(&self, other: &Measurement) -> bool {
+    pub(crate) fn has_seed_of(&self, other: &Measurement) -> bool {
         self.bench == Bench::Simulated
             && other.bench == Bench::Simulated
             && self.record.seed == other.record.seed
@@ -205,7 +205,7 @@ impl Measurement {
 
     /// Returns whether the same seed gave different results in the two runs. That cannot happen if
     /// both ran the same deterministic program.
-    pub fn contradicts(&self, other: &Measurement) -> bool {
+    pub(crate) fn contradicts(&self, other: &Measurement) -> bool {
         let are_finished = self.status != Status::Unfinished && other.status != Status::Unfinished;
         if !self.has_seed_of(other) || !are_finished {
             return false;
@@ -228,16 +228,16 @@ impl Measurement {
         })
     }
 
-    pub fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         matches!(self.status, Status::Failed | Status::LostValues)
     }
 
     /// Returns the machine's load during the run, if the machine was overloaded.
-    pub fn overload(&self) -> Option<MachineLoad> {
+    pub(crate) fn overload(&self) -> Option<MachineLoad> {
         self.load.filter(|load| load.is_overloaded())
     }
 
-    pub fn value(&self, metric: &Metric) -> Option<f64> {
+    pub(crate) fn value(&self, metric: &Metric) -> Option<f64> {
         let value = |metric: &Metric| self.metrics.get(metric.name()).copied();
         // For a set without faults, a connected latency that an earlier release did not store is the stable one.
         match value(metric) {
@@ -281,7 +281,7 @@ pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
 }
 
 /// Returns the words of a run's command between `test` and the arguments of the node.
-pub fn test_options(record: &RunRecord) -> Vec<String> {
+pub(crate) fn test_options(record: &RunRecord) -> Vec<String> {
     shlex::split(record.command.as_deref().unwrap_or_default())
         .unwrap_or_default()
         .into_iter()

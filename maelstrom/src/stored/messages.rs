@@ -14,7 +14,11 @@ use crate::history::History;
 
 /// Reads the messages, node states and node logs that Eddy or Maelstrom stored in a run's directory. Adds a line to
 /// `problems` for each part that cannot be read.
-pub fn read_trace(directory: &Path, run: &RunSummary<'_>, problems: &mut Vec<String>) -> RunTrace {
+pub(crate) fn read_trace(
+    directory: &Path,
+    run: &RunSummary<'_>,
+    problems: &mut Vec<String>,
+) -> RunTrace {
     let messages = read_messages(directory, run.history);
     RunTrace::read(
         &RunDirectory::open(directory),
@@ -30,7 +34,7 @@ pub fn read_trace(directory: &Path, run: &RunSummary<'_>, problems: &mut Vec<Str
 /// # Errors
 ///
 /// Returns an error if the messages cannot be read or parsed.
-pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
+pub(crate) fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
     let log = directory.join(MESSAGES_FILE);
     let maelstrom_journal = directory.join(NET_JOURNAL);
     if log.is_file() {
@@ -47,7 +51,7 @@ pub fn read_messages(directory: &Path, history: &History) -> Result<Option<Messa
 /// # Errors
 ///
 /// Returns an error if the log cannot be read or a line is malformed.
-pub fn read_message_log(log: &Path) -> Result<MessageTable> {
+pub(crate) fn read_message_log(log: &Path) -> Result<MessageTable> {
     File::open(log)
         .map_err(Into::into)
         .and_then(|file| MessageTable::read(BufReader::new(file)))

@@ -17,7 +17,7 @@ const FILE_NAME: &str = "metrics.jsonl";
 
 /// The runs that belong in a comparison.
 #[derive(Clone, Debug)]
-pub enum Subject {
+pub(crate) enum Subject {
     /// The runs of the test with this name.
     Test(String),
     /// The runs of this workload that belong to no test.
@@ -25,7 +25,7 @@ pub enum Subject {
 }
 
 impl Subject {
-    pub fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
+    pub(crate) fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
         match self {
             Subject::Test(name) => tags.iter().any(|tag| tag.suite.has_name(name)),
             Subject::Workload(name) => tags.is_empty() && record.workload == *name,
@@ -38,7 +38,7 @@ impl Subject {
 /// # Errors
 ///
 /// Returns an error if the log cannot be written.
-pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Result<()> {
+pub(crate) fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Result<()> {
     create_in_store(store, store)?;
     // One write for the whole line keeps the lines of concurrent runs apart.
     let line = serde_json::to_string(measurement)? + "\n";
@@ -51,7 +51,7 @@ pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Res
 
 /// Returns the finished runs that `selects` accepts, newest first: those in the log, and the stored runs that the log
 /// lacks. Shrunk runs are left out.
-pub fn finished_runs(
+pub(crate) fn finished_runs(
     store: &Path,
     selects: &dyn Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Measurement> {

@@ -21,15 +21,15 @@ use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
 
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
-pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
+pub(crate) const MAELSTROM_COMMAND_FILE: &str = "command.txt";
 
 /// The file in a Maelstrom run's directory that holds the [stamp](crate::session::Files::stamp) of the node program.
-pub const MAELSTROM_STAMP_FILE: &str = "program-stamp.txt";
+pub(crate) const MAELSTROM_STAMP_FILE: &str = "program-stamp.txt";
 
 /// A run that was read from the *store*, the directory in which Eddy saves runs. If the data for a field cannot be
 /// read, that field is `None` or empty.
 #[derive(Clone, Debug, Default)]
-pub struct StoredRun {
+pub(crate) struct StoredRun {
     /// The parameters of the run.
     pub record: Option<RunRecord>,
     /// The suites that the run belongs to.
@@ -50,7 +50,7 @@ pub struct StoredRun {
 
 impl StoredRun {
     /// Reads a run. The history of an Eddy run is skipped, because `results.json` has all its metrics.
-    pub fn read(directory: &RunDirectory) -> StoredRun {
+    pub(crate) fn read(directory: &RunDirectory) -> StoredRun {
         let history = if directory.is_maelstrom_run() {
             directory.history().unwrap_or_default()
         } else {
@@ -61,7 +61,7 @@ impl StoredRun {
 
     /// Reads a run, and uses `history` to compute the request latencies. Maelstrom stores no explanation, so its runs are
     /// analyzed.
-    pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
+    pub(crate) fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let mut run = StoredRun::as_stored(directory, history);
         let record = run.record.as_ref();
         let name = record.map_or(&run.workload, |record| &record.workload);
@@ -83,7 +83,7 @@ impl StoredRun {
     }
 
     /// Like [`with_history`](StoredRun::with_history), but without an analysis.
-    pub fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
+    pub(crate) fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
         let state = directory.state();
         let results = results_with_connected_latencies(directory, history)
             .or_else(|| saved_results(directory.path()));
@@ -131,7 +131,7 @@ impl StoredRun {
 
     /// Returns the run's status, which is its verdict if it has one. Otherwise the status is `aborted`, `running` or
     /// `died` (the test harness was killed before it wrote any results).
-    pub fn status(&self) -> &'static str {
+    pub(crate) fn status(&self) -> &'static str {
         match &self.result {
             Some(result) => result.status(),
             None if self.is_running => "running",
@@ -140,7 +140,7 @@ impl StoredRun {
     }
 
     /// Returns the [status](StoredRun::status) as shown in a table. A status that needs attention is in uppercase.
-    pub fn display_status(&self) -> String {
+    pub(crate) fn display_status(&self) -> String {
         match self.status() {
             "running" => "still running".to_owned(),
             "valid" => "valid".to_owned(),
@@ -149,22 +149,22 @@ impl StoredRun {
     }
 
     /// Returns the value of a metric, if the run measured it.
-    pub fn metric(&self, metric: &Metric) -> Option<f64> {
+    pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
     /// Returns the latencies that the run has measured.
-    pub fn latencies(&self) -> Latencies {
+    pub(crate) fn latencies(&self) -> Latencies {
         Latencies::of_run(|metric| self.metric(metric))
     }
 
     /// Returns the [cause](RunResult::cause) of the run's result.
-    pub fn cause(&self) -> Option<String> {
+    pub(crate) fn cause(&self) -> Option<String> {
         self.result.as_ref()?.cause()
     }
 
     /// Returns the lines that support the cause: the events, the checkers' reports or that of a crash, and the warnings.
-    pub fn details(&self) -> Option<String> {
+    pub(crate) fn details(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         let cause = self.cause().unwrap_or_default();
         let mut lines = result.evidence.clone();
@@ -184,7 +184,7 @@ impl StoredRun {
 
 /// Reads a `results.edn` that was saved without the rest of its run. `path` is that file under any
 /// name, or its directory.
-pub fn saved_results(path: &Path) -> Option<Value> {
+pub(crate) fn saved_results(path: &Path) -> Option<Value> {
     if path.is_file() {
         read_saved_results(path).ok()
     } else {
@@ -197,7 +197,7 @@ pub fn saved_results(path: &Path) -> Option<Value> {
 /// # Errors
 ///
 /// Returns an error that says why it is not.
-pub fn read_saved_results(file: &Path) -> Result<Value> {
+pub(crate) fn read_saved_results(file: &Path) -> Result<Value> {
     ensure!(
         file.metadata()?.len() <= STORED_FILE_BYTES.get(),
         "it is too large"
@@ -209,7 +209,7 @@ pub fn read_saved_results(file: &Path) -> Result<Value> {
 
 /// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported as `broke off`, because
 /// scripts depend on that name.
-pub fn exported_status(status: &str) -> &str {
+pub(crate) fn exported_status(status: &str) -> &str {
     if status == "aborted" {
         "broke off"
     } else {
@@ -223,7 +223,7 @@ pub fn exported_status(status: &str) -> &str {
 /// # Errors
 ///
 /// Returns an error if the record cannot be read.
-pub fn read_record(directory: &RunDirectory) -> Result<Option<RunRecord>> {
+pub(crate) fn read_record(directory: &RunDirectory) -> Result<Option<RunRecord>> {
     let mut record = directory.record()?;
     if let Some(record) = &mut record
         && let Ok(command) = fs::read_to_string(directory.file(MAELSTROM_COMMAND_FILE))

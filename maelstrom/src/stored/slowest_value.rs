@@ -12,7 +12,7 @@ const TAIL_MS: f64 = 1000.0;
 
 /// Returns a sentence about the slowest value of a run, followed by indented commands. `owner` is a phrase such as
 /// ` of star`, or empty.
-pub fn describe_slowest_value(run: &RunResult, owner: &str) -> Option<String> {
+pub(crate) fn describe_slowest_value(run: &RunResult, owner: &str) -> Option<String> {
     let SlowestValue {
         value,
         latency_ms,

@@ -18,7 +18,7 @@ pub(super) fn main_reason(explanation: &str) -> String {
 }
 
 /// Returns a stored description without the leading seed. For example, `seed 7: echo` becomes `echo`.
-pub fn description_without_seed(description: &str) -> &str {
+pub(crate) fn description_without_seed(description: &str) -> &str {
     description
         .split_once(": ")
         .map_or(description, |(_, rest)| rest)

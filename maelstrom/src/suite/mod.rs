@@ -27,7 +27,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use eddy_harness::run::metrics::Metric;
-pub use programs::{
+pub(crate) use programs::{
     BUNDLED_PROGRAMS_ADVICE, HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, directory_of_eddy,
     selects_step,
 };
@@ -38,7 +38,7 @@ const SUITES: &str = include_str!("../../suites.toml");
 /// A test with its targets.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Suite {
+pub(crate) struct Suite {
     /// The name, such as `broadcast-3d`.
     pub name: String,
     /// The challenge number, such as `3d`, if the suite is one of Fly.io's challenges.
@@ -84,7 +84,7 @@ pub struct Suite {
 
 /// How a missed goal is treated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum GoalPolicy {
+pub(crate) enum GoalPolicy {
     /// A missed goal fails the suite.
     #[default]
     Enforced,
@@ -99,7 +99,7 @@ pub enum GoalPolicy {
 
 impl GoalPolicy {
     /// Returns whether a missed goal fails the suite.
-    pub fn is_enforced(self) -> bool {
+    pub(crate) fn is_enforced(self) -> bool {
         matches!(
             self,
             GoalPolicy::Enforced | GoalPolicy::EnforcedInSimulation
@@ -138,24 +138,24 @@ impl Suite {
     /// # Errors
     ///
     /// Returns an error if no suite matches. The error lists the existing suites.
-    pub fn named(name: &str) -> Result<Vec<Suite>> {
+    pub(crate) fn named(name: &str) -> Result<Vec<Suite>> {
         static BUILT_IN: LazyLock<Vec<Suite>> =
             LazyLock::new(|| Suite::parse(SUITES).expect("the built-in suites are well-formed"));
         Suite::select(BUILT_IN.clone(), name)
     }
 
     /// Returns all built-in suites, with the official challenges first.
-    pub fn built_in() -> Vec<Suite> {
+    pub(crate) fn built_in() -> Vec<Suite> {
         Suite::named("all").expect("there are built-in suites")
     }
 
     /// Returns the suites for Fly.io's challenges, in challenge order.
-    pub fn official() -> Vec<Suite> {
+    pub(crate) fn official() -> Vec<Suite> {
         Suite::filter_for_user_program(Suite::built_in())
     }
 
     /// Returns a suite that runs a workload with the default options.
-    pub fn of_workload(workload: &str) -> Suite {
+    pub(crate) fn of_workload(workload: &str) -> Suite {
         Suite {
             name: workload.to_owned(),
             bin: workload.to_owned(),
@@ -170,7 +170,7 @@ impl Suite {
     /// # Errors
     ///
     /// Returns an error if the text is not a valid suite file. The error includes the line and what was expected.
-    pub fn parse(text: &str) -> Result<Vec<Suite>> {
+    pub(crate) fn parse(text: &str) -> Result<Vec<Suite>> {
         let format = r#"[[suite]] tables with name, bin and options, as in name = "echo""#;
         let file: SuiteFile = crate::toml_file::parse(text, format)?;
         Ok(file.suite)
@@ -183,7 +183,7 @@ impl Suite {
     /// # Errors
     ///
     /// Returns an error if no suite matches. The error lists the existing suites.
-    pub fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
+    pub(crate) fn select(suites: Vec<Suite>, name: &str) -> Result<Vec<Suite>> {
         let known_names: Vec<String> = suites.iter().map(|suite| suite.name.clone()).collect();
         let challenges: Vec<String> = suites
             .iter()
@@ -216,7 +216,7 @@ impl Suite {
     }
 
     /// Returns whether `name` is the suite's name or the number of its challenge.
-    pub fn has_name(&self, name: &str) -> bool {
+    pub(crate) fn has_name(&self, name: &str) -> bool {
         self.name == name
             || self
                 .challenge
@@ -225,25 +225,25 @@ impl Suite {
     }
 
     /// Returns the name of the workload in the suite's options.
-    pub fn workload_name(&self) -> Option<&str> {
+    pub(crate) fn workload_name(&self) -> Option<&str> {
         let mut words = self.options.iter().flat_map(|word| word.split('='));
         words.find(|word| matches!(*word, "-w" | "--workload"))?;
         words.next()
     }
 
     /// Returns whether the suite's options inject faults, or the user has added faults that lift its targets.
-    pub fn has_faults(&self) -> bool {
+    pub(crate) fn has_faults(&self) -> bool {
         let mut words = self.options.iter().flat_map(|word| word.split('='));
         self.has_lifted_targets || words.any(|word| matches!(word, "--nemesis" | "--schedule"))
     }
 
     /// Returns whether the suite is one of Fly.io's parts, or the basic test of another workload.
-    pub fn is_part(&self) -> bool {
+    pub(crate) fn is_part(&self) -> bool {
         self.challenge.is_some() || self.name == self.bin
     }
 
     /// Returns the challenge number without its letter, such as `3` for `3d`.
-    pub fn challenge_group(&self) -> Option<&str> {
+    pub(crate) fn challenge_group(&self) -> Option<&str> {
         let challenge = self.challenge.as_deref()?;
         Some(challenge.trim_end_matches(char::is_alphabetic))
     }
@@ -253,7 +253,7 @@ impl Suite {
     /// If any of the suites are official challenges, keeps only those. Otherwise, drops the suites that pass arguments
     /// to the node, because only the hardened solution understands those arguments. If that would drop every suite, keeps
     /// them all.
-    pub fn filter_for_user_program(mut suites: Vec<Suite>) -> Vec<Suite> {
+    pub(crate) fn filter_for_user_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());
         } else if suites.iter().any(|suite| suite.args.is_empty()) {
@@ -264,7 +264,7 @@ impl Suite {
 
     /// Adapts this built-in suite to a different program. The program receives `args` instead of the suite's arguments,
     /// and the suite's goals are waived.
-    pub fn adapt_to_program(&self, args: &[String]) -> Suite {
+    pub(crate) fn adapt_to_program(&self, args: &[String]) -> Suite {
         Suite {
             args: args.to_vec(),
             goal_policy: GoalPolicy::Waived,
@@ -274,7 +274,7 @@ impl Suite {
 
     /// Removes the targets that a correct program may miss under additional faults. Of Fly.io's limits, only the demand
     /// for availability remains. The suites of a user's file keep their targets.
-    pub fn lift_performance_targets(&mut self) {
+    pub(crate) fn lift_performance_targets(&mut self) {
         if self.goal_policy == GoalPolicy::Enforced {
             return;
         }
@@ -287,12 +287,12 @@ impl Suite {
     }
 
     /// Returns the challenge number if there is one, and the suite's name otherwise.
-    pub fn short_name(&self) -> &str {
+    pub(crate) fn short_name(&self) -> &str {
         self.challenge.as_deref().unwrap_or(&self.name)
     }
 
     /// Returns the suite's name, and also the solution's if the name alone would be ambiguous.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         if self.is_beside_hardened {
             format!("one-file {}", self.name)
         } else {
@@ -302,12 +302,12 @@ impl Suite {
 
     /// Returns the path of a built-in suite's lesson, which is the challenge's README. The path is relative to the
     /// project root.
-    pub fn lesson(&self) -> String {
+    pub(crate) fn lesson(&self) -> String {
         format!("challenges/{}/README.md", self.bin)
     }
 
     /// Returns the strictest target that applies to a metric.
-    pub fn target(&self, metric: &Metric) -> Option<f64> {
+    pub(crate) fn target(&self, metric: &Metric) -> Option<f64> {
         let goal = if self.goal_policy.is_enforced() {
             self.goals.get(metric)
         } else {
@@ -318,7 +318,7 @@ impl Suite {
     }
 
     /// Returns the metrics that have a limit or a goal.
-    pub fn targeted_metrics(&self) -> BTreeSet<&Metric> {
+    pub(crate) fn targeted_metrics(&self) -> BTreeSet<&Metric> {
         self.limits.keys().chain(self.goals.keys()).collect()
     }
 }

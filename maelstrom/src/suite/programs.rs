@@ -14,18 +14,18 @@ use super::{GoalPolicy, Suite};
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
 /// The arguments that make a bundled program run the simple solution, which fits in one file.
-pub const SIMPLE_STRATEGY_ARGS: [&str; 2] = ["--strategy", "simple"];
+pub(crate) const SIMPLE_STRATEGY_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 /// The step that a bundled program runs by default.
-pub const HARDENED_STRATEGY: &str = "hardened";
+pub(crate) const HARDENED_STRATEGY: &str = "hardened";
 
 /// Where to get the bundled programs. The advice is not to install them, because their names, such as `echo`, would
 /// shadow other programs on the `PATH`.
-pub const BUNDLED_PROGRAMS_ADVICE: &str = "Our programs do not come with `cargo install` or the container. In a clone of \
+pub(crate) const BUNDLED_PROGRAMS_ADVICE: &str = "Our programs do not come with `cargo install` or the container. In a clone of \
      Glomers, `make build` puts them into target/release, and a release archive has them beside eddy";
 
 /// Returns whether a node argument is an option that selects a lesson step.
-pub fn selects_step(arg: &str) -> bool {
+pub(crate) fn selects_step(arg: &str) -> bool {
     let name = arg.split_once('=').map_or(arg, |(name, _)| name);
     STEP_OPTIONS.contains(&name)
 }
@@ -49,7 +49,7 @@ impl Suite {
     /// Adapts built-in suites to the user's `--bin`, `--bin-dir` and node arguments. A built-in suite can have node
     /// arguments and performance goals of its own. Both are meant only for the hardened solution. They do not apply to any
     /// *other program*, meaning the user's own program or a different step.
-    pub fn adapt(
+    pub(crate) fn adapt(
         mut suites: Vec<Suite>,
         bin: Option<&Path>,
         bin_dir: Option<&Path>,
@@ -78,7 +78,7 @@ impl Suite {
 
     /// Returns the suites in which the one-file solution is compared with the hardened one, followed by `suites`. Those are
     /// the [parts](Suite::is_part), and the suites that ask for it. Other suites may need more than one file can do.
-    pub fn with_one_file_solution(suites: Vec<Suite>) -> Vec<Suite> {
+    pub(crate) fn with_one_file_solution(suites: Vec<Suite>) -> Vec<Suite> {
         let one_file = suites
             .iter()
             .filter(|suite| suite.is_part() || suite.compares_one_file)
@@ -92,7 +92,7 @@ impl Suite {
 
 /// Returns the directory of this executable. The bundled programs are in the same directory, both in a release archive
 /// and in a local build.
-pub fn directory_of_eddy() -> Result<PathBuf> {
+pub(crate) fn directory_of_eddy() -> Result<PathBuf> {
     // Resolve symlinks, because the `eddy` on the PATH may be a symlink into an unpacked release archive.
     let mut path = std::env::current_exe()
         .and_then(std::fs::canonicalize)

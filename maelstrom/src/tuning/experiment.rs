@@ -16,7 +16,7 @@ use crate::suite::Suite;
 use crate::table::wrap_text;
 
 /// A program, and the test in which it is tuned.
-pub struct Experiment<'a> {
+pub(crate) struct Experiment<'a> {
     /// The test of the unchanged program.
     pub task: &'a Task,
     /// That test with its harness and all its seeds.
@@ -31,7 +31,7 @@ impl Experiment<'_> {
     /// # Errors
     ///
     /// Returns an error if the harness fails.
-    pub fn run(&self, parameter: Option<Parameter>) -> Result<Tuning> {
+    pub(crate) fn run(&self, parameter: Option<Parameter>) -> Result<Tuning> {
         // A signal between two rounds must leave a partial result too.
         let interrupts = Interrupts::watch()?;
         let seed_count = self.job.seeds.count();

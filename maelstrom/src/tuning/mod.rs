@@ -9,16 +9,16 @@ mod experiment;
 mod factors;
 mod setting;
 #[cfg(test)]
-pub mod tests;
+pub(crate) mod tests;
 mod trial;
 
 use eddy_harness::cluster::host::TimerScale;
 
 use crate::results::Metric;
 use crate::suite::Suite;
-pub use experiment::Experiment;
-pub use setting::{Parameter, Setting};
-pub use trial::{Status, Trial};
+pub(crate) use experiment::Experiment;
+pub(crate) use setting::{Parameter, Setting};
+pub(crate) use trial::{Status, Trial};
 
 /// A setting has room if its first run uses at most this share of every limit. That leaves 90 ms
 /// of 3d's maximum for other seeds and a busy machine. A lower share asks for larger changes, which
@@ -30,7 +30,7 @@ const ROOMY_USAGE: f64 = 0.85;
 const ROOMY_CONFIRMED_USAGE: f64 = 0.92;
 
 /// The state of a search.
-pub struct Tuning {
+pub(crate) struct Tuning {
     /// The suite whose limits the program should meet.
     pub target: Suite,
     /// The parameter that varies, or `None` if the timers do.
@@ -52,7 +52,7 @@ enum Round {
 
 /// What a search has found.
 #[derive(Clone, Copy)]
-pub enum Answer<'a> {
+pub(crate) enum Answer<'a> {
     /// The unchanged program meets the limits.
     AlreadyMeets(&'a Trial),
     /// The program meets the limits with this setting.
@@ -68,7 +68,7 @@ pub enum Answer<'a> {
 
 impl<'a> Answer<'a> {
     /// Returns the trial that the answer is about.
-    pub fn trial(self) -> Option<&'a Trial> {
+    pub(crate) fn trial(self) -> Option<&'a Trial> {
         match self {
             Answer::AlreadyMeets(trial)
             | Answer::Change(trial)
@@ -92,14 +92,14 @@ enum Score {
 }
 
 /// Returns whether a suite limits both messages and latency, so that there is something to search for.
-pub fn has_trade_off(suite: &Suite) -> bool {
+pub(crate) fn has_trade_off(suite: &Suite) -> bool {
     Metric::MAIN
         .iter()
         .all(|metric| suite.limits.contains_key(metric))
 }
 
 impl Tuning {
-    pub fn answer(&self) -> Answer<'_> {
+    pub(crate) fn answer(&self) -> Answer<'_> {
         if self.is_interrupted {
             Answer::Interrupted
         } else {
@@ -128,7 +128,7 @@ impl Tuning {
     }
 
     /// Returns whether there are several trials, and all have about the same metrics.
-    pub fn makes_no_difference(&self) -> bool {
+    pub(crate) fn makes_no_difference(&self) -> bool {
         self.trials.len() > 1
             && self
                 .trials
@@ -136,7 +136,7 @@ impl Tuning {
                 .all(|trial| trial.resembles(&self.trials[0]))
     }
 
-    pub fn measured_trials(&self) -> impl Iterator<Item = &Trial> {
+    pub(crate) fn measured_trials(&self) -> impl Iterator<Item = &Trial> {
         self.trials
             .iter()
             .filter(|trial| trial.status() == Status::Measured)

@@ -14,7 +14,7 @@ const ENV_PROGRAM: &str = "/usr/bin/env";
 
 /// The value of `--parameter`, such as `FANOUT=2,3,5`.
 #[derive(Clone, Debug)]
-pub struct Parameter {
+pub(crate) struct Parameter {
     pub name: String,
     pub values: Vec<String>,
 }
@@ -68,7 +68,7 @@ impl FromStr for Parameter {
 
 /// One way to run the program.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Setting {
+pub(crate) enum Setting {
     Timers(TimerScale),
     /// A value of the user's parameter.
     Value {
@@ -78,9 +78,9 @@ pub enum Setting {
 }
 
 impl Setting {
-    pub const UNCHANGED: Setting = Setting::Timers(TimerScale::ONE);
+    pub(super) const UNCHANGED: Setting = Setting::Timers(TimerScale::ONE);
 
-    pub fn scale(&self) -> TimerScale {
+    pub(crate) fn scale(&self) -> TimerScale {
         match self {
             Setting::Timers(scale) => *scale,
             Setting::Value { .. } => TimerScale::ONE,
@@ -88,7 +88,7 @@ impl Setting {
     }
 
     /// Returns the setting without its name, such as `×0.5` or `3`.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         match self {
             Setting::Timers(scale) => format!("×{scale}"),
             Setting::Value { value, .. } => value.clone(),
@@ -96,7 +96,7 @@ impl Setting {
     }
 
     /// Returns `config` with the parameter's value in place of `{NAME}` in the node's arguments.
-    pub fn fill_in(&self, config: &TestConfig) -> TestConfig {
+    pub(crate) fn fill_in(&self, config: &TestConfig) -> TestConfig {
         let mut config = config.clone();
         if let Setting::Value { name, value } = self {
             for argument in &mut config.node_args {

@@ -4,7 +4,7 @@ use super::*;
 use crate::results::{Bench, RunResult, SuiteResult};
 
 /// Returns a valid run with these metrics.
-pub fn run(msgs_per_op: f64, median: f64, max: f64) -> RunResult {
+pub(crate) fn run(msgs_per_op: f64, median: f64, max: f64) -> RunResult {
     let metrics = [
         ("msgs_per_op", msgs_per_op),
         ("median", median),
@@ -13,20 +13,20 @@ pub fn run(msgs_per_op: f64, median: f64, max: f64) -> RunResult {
     SuiteResult::example("3d", &[&metrics]).runs.remove(0)
 }
 
-pub fn storm() -> RunResult {
+pub(crate) fn storm() -> RunResult {
     RunResult {
         has_flooded: true,
         ..crash()
     }
 }
 
-pub fn crash() -> RunResult {
+pub(crate) fn crash() -> RunResult {
     RunResult::aborted("n0 exited".to_owned())
 }
 
 /// Models a program that sends batches over one hop. It meets 3d with an interval from
 /// `messages_at_one_second` / 30 seconds to half a second.
-pub fn batches(messages_at_one_second: f64, interval: f64) -> RunResult {
+pub(crate) fn batches(messages_at_one_second: f64, interval: f64) -> RunResult {
     run(
         messages_at_one_second / interval,
         (100.0 + 500.0 * interval).round(),
@@ -35,7 +35,7 @@ pub fn batches(messages_at_one_second: f64, interval: f64) -> RunResult {
 }
 
 /// Searches for 3d. `program` gets the factor or the parameter's value, and the seed.
-pub fn search(parameter: Option<&str>, program: impl Fn(f64, u64) -> RunResult) -> Tuning {
+pub(crate) fn search(parameter: Option<&str>, program: impl Fn(f64, u64) -> RunResult) -> Tuning {
     let mut tuning = Tuning {
         target: Suite::named("3d").unwrap()[0].adapt_to_program(&[]),
         parameter: parameter.map(|text| text.parse().unwrap()),

@@ -13,14 +13,14 @@ const LATENCY_TOLERANCE: f64 = 0.1;
 const LATENCY_TOLERANCE_MS: f64 = 5.0;
 
 /// The runs of one setting, of which there is at least one.
-pub struct Trial {
+pub(crate) struct Trial {
     pub setting: Setting,
     pub result: SuiteResult,
 }
 
 /// Whether a trial has meaningful metrics, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Status {
+pub(crate) enum Status {
     Measured,
     /// A run was aborted, because the nodes sent too many messages.
     Storm,
@@ -34,14 +34,14 @@ pub enum Status {
 
 /// A trial's metrics as shares of their limits. A share above 1 misses its limit.
 #[derive(Clone, Copy)]
-pub struct Usage {
+pub(crate) struct Usage {
     pub messages: f64,
     /// The higher share of the median and the maximum.
     pub latency: f64,
 }
 
 impl Usage {
-    pub fn highest(self) -> f64 {
+    pub(crate) fn highest(self) -> f64 {
         self.messages.max(self.latency)
     }
 
@@ -55,7 +55,7 @@ impl Usage {
 }
 
 impl Trial {
-    pub fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> Status {
         let runs = &self.result.runs;
         let lacks_metric = |run| {
             Metric::MAIN
@@ -76,13 +76,13 @@ impl Trial {
     }
 
     /// Returns whether a program that behaves like this trial would solve `suite`.
-    pub fn meets(&self, suite: &Suite) -> bool {
+    pub(crate) fn meets(&self, suite: &Suite) -> bool {
         self.status() == Status::Measured
             && self.result.for_suite(suite).assessment() == Assessment::Solved
     }
 
     /// Returns the usage of the worst runs, if the trial has metrics and `suite` limits them.
-    pub fn usage(&self, suite: &Suite) -> Option<Usage> {
+    pub(crate) fn usage(&self, suite: &Suite) -> Option<Usage> {
         if self.status() != Status::Measured {
             return None;
         }

@@ -30,7 +30,7 @@ use crate::table::{align_columns, wrap_text};
 const WARNINGS_MAX: usize = 3;
 
 /// The terminal report on the user's attempt at a challenge. A challenge may have several *parts*, such as 3a and 3b.
-pub struct ChallengeReport<'a> {
+pub(crate) struct ChallengeReport<'a> {
     pub challenge: &'a Challenge,
     /// The options that the user passed.
     pub config: &'a TestConfig,
@@ -45,7 +45,7 @@ pub struct ChallengeReport<'a> {
 
 impl ChallengeReport<'_> {
     /// Prints a one-line assessment of each part. If `detail_index` selects a part, also prints that part's details.
-    pub fn print(&self, detail_index: Option<usize>) {
+    pub(crate) fn print(&self, detail_index: Option<usize>) {
         // A search for bugs (`--swarm`) has its own report.
         if let Purpose::Search(strategies) = &self.jobs[0].purpose {
             let swarm_report = SwarmReport {

@@ -20,7 +20,7 @@ use crate::results::{Metric, RunResult, SuiteResult};
 /// # Errors
 ///
 /// Returns an error if the file cannot be written. The error message includes the path.
-pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
+pub(crate) fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
     let name = ZonedDateTime::now()
         .strftime("%Y%m%dT%H%M%S.%3f%z.json")
         .to_string();
@@ -49,7 +49,7 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
 /// # Errors
 ///
 /// Returns an error if the file cannot be written. The error message includes the path.
-pub fn write_file(path: &Path, text: &str) -> Result<()> {
+pub(crate) fn write_file(path: &Path, text: &str) -> Result<()> {
     path.parent()
         .map_or(Ok(()), std::fs::create_dir_all)
         .and_then(|()| std::fs::write(path, text))

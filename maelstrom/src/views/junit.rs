@@ -12,7 +12,7 @@ use crate::scheduler::Job;
 use crate::simulation::WarningKind;
 
 /// A JUnit test case, which represents one run.
-pub struct Case {
+pub(crate) struct Case {
     /// The name, such as `seed 7`.
     name: String,
     /// The duration of the run.
@@ -83,7 +83,7 @@ fn failure_text(run: &RunResult, problem: Option<String>) -> String {
 /// Returns a test case for each run of `job`, which runs one test with many seeds. Each case is named after its seed.
 /// A case fails only if its run found a bug, because performance is not assessed. If `is_incomplete` is true, all the
 /// unfinished runs are reported together as one extra case with an error.
-pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
+pub(crate) fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
     let mut cases = Vec::new();
     for run in runs {
         let name = format!("seed {}", run.seed.unwrap_or_default());
@@ -98,7 +98,7 @@ pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Cas
 
 /// Returns a test case for each run of each test suite. A suite that was skipped or interrupted gets one extra case
 /// that says so.
-pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
+pub(crate) fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         // `bench` is the test harness that ran the suite, such as Eddy or Maelstrom.
@@ -137,7 +137,7 @@ pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
 /// # Errors
 ///
 /// Returns an error if the file cannot be written. The error message includes the path.
-pub fn write(
+pub(crate) fn write(
     path: Option<&Path>,
     suite: &str,
     start_time: &ZonedDateTime,

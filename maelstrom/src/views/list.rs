@@ -12,7 +12,7 @@ use crate::table::Table;
 
 /// Formats the runs as a table with one row per run. A failed run's row is followed by the cause of the failure.
 /// `omitted_count` is the number of older runs that are not listed.
-pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
+pub(crate) fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     let columns = LatencyColumn::all_of(runs.iter().map(|(_, run)| run));
     let leading = ["run", "test", "verdict", Metric::MsgsPerOp.name()].map(str::to_owned);
     let titles = leading.iter().map(|_| String::new());
@@ -61,7 +61,7 @@ fn cells(path: &Path, run: &StoredRun, columns: &[LatencyColumn]) -> Vec<String>
 }
 
 /// Returns a JSON array with one object per run. Unknown values are `null`.
-pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
+pub(crate) fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
     let run_to_json = |(path, run): &(&PathBuf, StoredRun)| {
         let record = run.record.as_ref();
         json!({

@@ -5,7 +5,7 @@ use eddy_harness::tools::screen::{line_width, wrap};
 use crate::table::wrap_text;
 
 /// Formats headings, paragraphs, lists, tables and code blocks.
-pub fn to_text(markdown: &str) -> String {
+pub(crate) fn to_text(markdown: &str) -> String {
     let mut blocks = Vec::new();
     for (index, part) in markdown.split("```").enumerate() {
         if index % 2 == 0 {

@@ -9,7 +9,7 @@ use crate::history::History;
 use crate::net::Fate;
 
 /// One line of the output.
-pub enum Entry<'a> {
+pub(crate) enum Entry<'a> {
     Message(&'a MessageRow),
     Log(&'a LogLine),
     State(NodeState),
@@ -17,7 +17,7 @@ pub enum Entry<'a> {
 
 impl Entry<'_> {
     /// Formats the entry as one line of text or JSON.
-    pub fn to_line(
+    pub(crate) fn to_line(
         &self,
         table: &MessageTable,
         recovery: &RecoveryRecord,
@@ -35,12 +35,12 @@ impl Entry<'_> {
 
 /// Returns a word that says what happened to a message (its *fate*). For example, `partitioned` means that a partition
 /// dropped the message.
-pub fn delivery_status(row: &MessageRow) -> &'static str {
+pub(crate) fn delivery_status(row: &MessageRow) -> &'static str {
     row.fate.map_or("unknown", Fate::name)
 }
 
 /// Converts a recorded time from microseconds to seconds.
-pub fn micros_to_secs(micros: i64) -> f64 {
+pub(crate) fn micros_to_secs(micros: i64) -> f64 {
     micros as f64 / 1e6
 }
 

@@ -1,22 +1,22 @@
 //! Formats results for the CLI commands. Each submodule is a *view*: it chooses the rows and columns to show, but does
 //! not run tests or decide whether they passed.
 
-pub mod challenge;
+pub(crate) mod challenge;
 mod challenge_metrics;
 mod crashes;
-pub mod json;
-pub mod junit;
-pub mod list;
-pub mod markdown;
-pub mod messages;
-pub mod ranking;
+pub(crate) mod json;
+pub(crate) mod junit;
+pub(crate) mod list;
+pub(crate) mod markdown;
+pub(crate) mod messages;
+pub(crate) mod ranking;
 mod recovery;
-pub mod scorecard;
-pub mod seeds;
-pub mod suites;
+pub(crate) mod scorecard;
+pub(crate) mod seeds;
+pub(crate) mod suites;
 mod swarm;
-pub mod traffic;
-pub mod tuning;
+pub(crate) mod traffic;
+pub(crate) mod tuning;
 mod warnings;
 
 use std::collections::BTreeSet;
@@ -98,7 +98,9 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
 }
 
 /// Returns a paragraph about the slowest value of each result that has one.
-pub fn slowest_values<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Vec<String> {
+pub(crate) fn slowest_values<'a>(
+    results: impl IntoIterator<Item = &'a SuiteResult>,
+) -> Vec<String> {
     let describe = |result: &SuiteResult| {
         let owner = format!(" of {}", result.suite.label());
         describe_slowest_value(result.slowest_run()?, &owner)
@@ -140,7 +142,7 @@ fn command_for_program(bench: Bench, command: &str, config: &TestConfig) -> Stri
 
 /// Returns the command that tunes the program of a valid result that misses a limit. Returns `None`
 /// for any other result, and for a test that `eddy tune` cannot repeat.
-pub fn tune_command(result: &SuiteResult, config: &TestConfig) -> Option<String> {
+pub(crate) fn tune_command(result: &SuiteResult, config: &TestConfig) -> Option<String> {
     let misses_limit = matches!(result.assessment(), Assessment::NotSolved(_))
         && result.is_correct()
         && result.run_with_timeouts().is_none();
@@ -161,7 +163,7 @@ pub fn tune_command(result: &SuiteResult, config: &TestConfig) -> Option<String>
 }
 
 /// Describes a test's cluster size, request rate, latency and faults in one line.
-pub fn describe_conditions(spec: &TestSpec) -> String {
+pub(crate) fn describe_conditions(spec: &TestSpec) -> String {
     let mut parts = vec![
         counted(spec.settings.nodes.len(), "node"),
         format!("{} ops/s", spec.settings.rate),

@@ -25,7 +25,7 @@ const NAME_CHARS_MAX: usize = 22;
 const NAME_CHARS_MIN: usize = 15;
 
 /// The results of several programs.
-pub struct Ranking {
+pub(crate) struct Ranking {
     /// The test suite of each challenge in the ranking. The list is never empty. It has several suites if the
     /// challenges use the same test and differ only in their performance limits, as challenges 3d and 3e do.
     suites: Vec<Suite>,
@@ -122,7 +122,7 @@ impl Entry {
 impl Ranking {
     /// Creates a ranking of the user's `programs` and the lesson's `steps`. `results` must hold one result per program,
     /// followed by one result per step.
-    pub fn new(
+    pub(crate) fn new(
         suites: Vec<Suite>,
         conditions: String,
         programs: &[PathBuf],
@@ -241,7 +241,7 @@ impl Ranking {
     }
 
     /// Returns the table with its title and its notes.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let layout = self.layout();
         let mut text = format!(
             "{}\n{}\n\n{}",
@@ -304,7 +304,7 @@ impl Ranking {
 
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
     /// per operation. A program without metrics is omitted.
-    pub fn to_svg(&self) -> String {
+    pub(crate) fn to_svg(&self) -> String {
         let latencies = self.latencies();
         let point =
             |entry: &Entry| chart_point(entry.label.clone(), entry.kind, &entry.result, latencies);
@@ -320,7 +320,7 @@ impl Ranking {
         frontier.to_svg()
     }
 
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         let entry = |entry: &Entry| {
             let mut json = json!({
                 "program": entry.id,

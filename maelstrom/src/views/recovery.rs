@@ -31,7 +31,7 @@ pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
 
 impl Recoveries<'_> {
     /// Returns a success message if there is at least one run and every run has the status `Recovered`.
-    pub fn success_message(&self, workload: &dyn Workload) -> Option<&'static str> {
+    pub(super) fn success_message(&self, workload: &dyn Workload) -> Option<&'static str> {
         let text = match workload.data_model()? {
             // The check reads nothing back in these workloads.
             DataModel::Stateless | DataModel::Other => {
@@ -48,7 +48,7 @@ impl Recoveries<'_> {
 
     /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
     /// `None` if no run has the status `Recovered` or `Slow`.
-    pub fn summary(&self) -> Option<String> {
+    pub(super) fn summary(&self) -> Option<String> {
         if !self.recovery_results().any(has_recovered) {
             return None;
         }
@@ -84,7 +84,7 @@ impl Recoveries<'_> {
 
     /// Returns one note for each kind of warning in `WARNING_LABELS` that occurred. A note counts the affected runs and
     /// quotes the first occurrence of the warning.
-    pub fn notes(&self) -> impl Iterator<Item = String> {
+    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
         WARNING_LABELS.into_iter().filter_map(|(kind, label)| {
             let mut affected_runs = self
                 .0
@@ -100,7 +100,7 @@ impl Recoveries<'_> {
     }
 
     /// Returns the counts, the longest times and the notes as JSON.
-    pub fn to_json(&self) -> Json {
+    pub(super) fn to_json(&self) -> Json {
         let worst = self.worst_recovery_time();
         json!({
             "recovered": self.count_with_status(RecoveryStatus::Recovered),

@@ -20,7 +20,7 @@ use crate::table::{Table, wrap_text};
 const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
 /// The scorecard, which has one line per challenge.
-pub struct Scorecard {
+pub(crate) struct Scorecard {
     pub(super) lines: Vec<ScorecardLine>,
 }
 
@@ -185,7 +185,7 @@ impl Scorecard {
     /// Creates a scorecard. Each item of `challenges` pairs a challenge's test with the name of the user's program. The
     /// name is `None` if the user has no program for that challenge. `results` must have one entry per program, in the
     /// same order.
-    pub fn new(
+    pub(crate) fn new(
         challenges: impl IntoIterator<Item = (Suite, Option<String>)>,
         results: Vec<SuiteResult>,
     ) -> Scorecard {
@@ -226,7 +226,7 @@ impl Scorecard {
         summary + "."
     }
 
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let mut table = Table::new([
             "challenge",
             "status",
@@ -270,7 +270,7 @@ impl Scorecard {
         format!("{}\n{}", table.to_text(), wrap_text(&notes.join("\n"), ""))
     }
 
-    pub fn to_markdown(&self) -> String {
+    pub(crate) fn to_markdown(&self) -> String {
         let header = [
             "challenge",
             "status",
@@ -301,7 +301,7 @@ impl Scorecard {
         )
     }
 
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         json!({
             "bench": self.bench().name(),
             "challenges": self.lines.iter().map(ScorecardLine::to_json).collect::<Json>(),

@@ -31,7 +31,7 @@ const MAX_EXPLANATION_LINES: usize = 6;
 const MAX_LINE_CHARS: usize = 600;
 
 /// The report for one test that was run with several seeds.
-pub struct Report<'a> {
+pub(crate) struct Report<'a> {
     /// The test and its seeds.
     pub job: &'a Job,
     /// The results of all runs, one run per seed.
@@ -39,7 +39,7 @@ pub struct Report<'a> {
 }
 
 /// Returns a table with the verdict and the anomalies of every run.
-pub fn format_seed_table(results: &[RunResult]) -> String {
+pub(crate) fn format_seed_table(results: &[RunResult]) -> String {
     let row = |result: &RunResult| {
         vec![
             result
@@ -136,7 +136,7 @@ impl Report<'_> {
 
     /// Returns the report as text. The last line states the verdict in Maelstrom's exact words, because scripts search
     /// for those words.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let mut paragraphs = vec![
             self.description(),
             self.metric_table(),
@@ -280,7 +280,7 @@ impl Report<'_> {
     }
 
     /// Returns the report as JSON.
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         let seed_numbers =
             |runs: &[&RunResult]| Vec::from_iter(runs.iter().map(|result| result.seed));
         let anomalies =

@@ -26,7 +26,7 @@ use crate::table::{Table, align_columns, wrap_text};
 const LONGER_SEARCH_FACTOR: u64 = 10;
 
 /// The report that is printed after a swarm. It holds the swarm's result and command-line options.
-pub struct SwarmReport<'a> {
+pub(super) struct SwarmReport<'a> {
     /// The name of the challenge or workload, as the user typed it.
     pub name: &'a str,
     /// The options that the user passed.
@@ -83,7 +83,7 @@ impl Coverage {
 impl SwarmReport<'_> {
     /// Prints a headline with the overall result. If `is_brief` is false, also prints the details, the coverage and the
     /// suggested next steps.
-    pub fn print(&self, is_brief: bool) {
+    pub(super) fn print(&self, is_brief: bool) {
         if self.reporting.json {
             return print(&format!("{:#}", self.to_json()));
         }

@@ -35,7 +35,7 @@ const PATH_NOTE: &str = "This time runs from the client's request until the valu
                          connected latency, which runs from the reply until the last read that missed the value.";
 
 /// A breakdown of a run's messages, with advice on what to improve next.
-pub struct Report<'a> {
+pub(crate) struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
     /// The node program and its arguments.
@@ -54,11 +54,11 @@ pub struct Report<'a> {
 }
 
 impl Report<'_> {
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         json!({ "traffic": self.traffic, "advice": self.advice(), "problem": self.problem, "incomplete": self.gap })
     }
 
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let traffic = self.traffic;
         let mut parts = vec![self.heading()];
         if let Some(gap) = &self.gap {

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use crate::{Error, Unavailable};
 
-pub enum Supervisor {}
+pub(crate) enum Supervisor {}
 
 impl Supervisor {
-    pub fn new(_: Duration) -> Result<Supervisor, Error> {
+    pub(crate) fn new(_: Duration) -> Result<Supervisor, Error> {
         Err(Error::Unavailable(match OS {
             "linux" => Unavailable::Architecture(ARCH),
             // On targets such as WebAssembly, `OS` is empty. Use the name of the architecture in its place.
@@ -21,117 +21,117 @@ impl Supervisor {
         }))
     }
 
-    pub fn mount(&self, _: &Path, _: &Path) -> Result<(), Error> {
+    pub(crate) fn mount(&self, _: &Path, _: &Path) -> Result<(), Error> {
         match *self {}
     }
 
-    pub fn divert_temporary_files(&self, _: &Path) {
+    pub(crate) fn divert_temporary_files(&self, _: &Path) {
         match *self {}
     }
 
-    pub fn set_preemption(&self, _: bool) {
+    pub(crate) fn set_preemption(&self, _: bool) {
         match *self {}
     }
 
-    pub fn use_real_date(&self) {
+    pub(crate) fn use_real_date(&self) {
         match *self {}
     }
 
-    pub fn stop_when(&self, _: Box<dyn Fn() -> bool + Send>) {
+    pub(crate) fn stop_when(&self, _: Box<dyn Fn() -> bool + Send>) {
         match *self {}
     }
 
-    pub fn unpin(&self) {
+    pub(crate) fn unpin(&self) {
         match *self {}
     }
 
-    pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
+    pub(crate) fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
         match *self {}
     }
 }
 
 /// A program that runs under the supervisor.
-pub enum Guest {}
+pub(crate) enum Guest {}
 
 impl Guest {
-    pub fn write_stdin(&mut self, _: &[u8]) {
+    pub(crate) fn write_stdin(&mut self, _: &[u8]) {
         match *self {}
     }
 
-    pub fn unread_stdin(&self) -> usize {
+    pub(crate) fn unread_stdin(&self) -> usize {
         match *self {}
     }
 
-    pub fn has_read_stdin(&self) -> bool {
+    pub(crate) fn has_read_stdin(&self) -> bool {
         match *self {}
     }
 
-    pub fn next_wake(&self) -> Option<Duration> {
+    pub(crate) fn next_wake(&self) -> Option<Duration> {
         match *self {}
     }
 
-    pub fn run(&mut self, _: Duration) -> Result<(), Error> {
+    pub(crate) fn run(&mut self, _: Duration) -> Result<(), Error> {
         match *self {}
     }
 
-    pub fn take_stdout(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stdout(&mut self) -> Vec<u8> {
         match *self {}
     }
 
-    pub fn take_stderr(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stderr(&mut self) -> Vec<u8> {
         match *self {}
     }
 
-    pub fn exit_status(&self) -> Option<ExitStatus> {
+    pub(crate) fn exit_status(&self) -> Option<ExitStatus> {
         match *self {}
     }
 
-    pub fn set_clock_offset(&mut self, _: i64) {
+    pub(crate) fn set_clock_offset(&mut self, _: i64) {
         match *self {}
     }
 
-    pub fn refused_calls(&self) -> Vec<&'static str> {
+    pub(crate) fn refused_calls(&self) -> Vec<&'static str> {
         match *self {}
     }
 
-    pub fn has_created_real_files(&self) -> bool {
+    pub(crate) fn has_created_real_files(&self) -> bool {
         match *self {}
     }
 
-    pub fn watch_directory(&mut self, _: PathBuf) {
+    pub(crate) fn watch_directory(&mut self, _: PathBuf) {
         match *self {}
     }
 
-    pub fn has_changed_directory(&self) -> bool {
+    pub(crate) fn has_changed_directory(&self) -> bool {
         match *self {}
     }
 
-    pub fn halt_after(&mut self, _: u32, _: u32) {
+    pub(crate) fn halt_after(&mut self, _: u32, _: u32) {
         match *self {}
     }
 
-    pub fn cancel_halt(&mut self) {
+    pub(crate) fn cancel_halt(&mut self) {
         match *self {}
     }
 
-    pub fn halted_before(&self) -> Option<&str> {
+    pub(crate) fn halted_before(&self) -> Option<&str> {
         match *self {}
     }
 
-    pub fn process_ids(&self) -> Vec<i32> {
+    pub(crate) fn process_ids(&self) -> Vec<i32> {
         match *self {}
     }
 
-    pub fn release(&mut self, _: i32) {
+    pub(crate) fn release(&mut self, _: i32) {
         match *self {}
     }
 
-    pub fn signal(&mut self, _: i32, _: i32) {
+    pub(crate) fn signal(&mut self, _: i32, _: i32) {
         match *self {}
     }
 
     /// Returns how many times the program has stopped under ptrace.
-    pub fn stops(&self) -> u64 {
+    pub(crate) fn stops(&self) -> u64 {
         match *self {}
     }
 }

@@ -14,7 +14,7 @@ use crate::lesson_commands::{assess, can_simulate};
 use crate::lesson_steps::program_files;
 use crate::suites::{MAELSTROM_WORKLOADS, lesson_suites};
 
-pub const SOURCE: &str = include_str!("../../../examples/runtime/src/lib.rs");
+pub(crate) const SOURCE: &str = include_str!("../../../examples/runtime/src/lib.rs");
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::compile("runtime", SOURCE));
 

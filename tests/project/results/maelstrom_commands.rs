@@ -10,7 +10,7 @@ Replace `eddy test` with this, and append the step's options except `--bin` and 
 ";
 
 /// Returns the text of a lesson's section "Following along". Parts with the same options share a command.
-pub fn following_along(challenge: &str) -> String {
+pub(super) fn following_along(challenge: &str) -> String {
     let mut block = String::new();
     for parts in lesson_suites(challenge).chunk_by(|a, b| a.options == b.options) {
         let names: Vec<&str> = parts

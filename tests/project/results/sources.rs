@@ -13,10 +13,10 @@ use crate::suites::{Suite, suites};
 const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
 
 /// The files that `scripts/measure-suites` writes.
-pub const SIMULATED: &[&str] = &["simulated"];
+pub(super) const SIMULATED: &[&str] = &["simulated"];
 
 /// The files that `scripts/measure-maelstrom` writes.
-pub const MAELSTROM: &[&str] = &["maelstrom", "maelstrom-one-file"];
+pub(super) const MAELSTROM: &[&str] = &["maelstrom", "maelstrom-one-file"];
 
 fn read<T: DeserializeOwned>(file: &str) -> T {
     let text = fs::read_to_string(root().join(file)).unwrap();
@@ -25,7 +25,7 @@ fn read<T: DeserializeOwned>(file: &str) -> T {
 
 /// One element of the output of `eddy suite --json`.
 #[derive(Deserialize)]
-pub struct SuiteResult {
+pub(super) struct SuiteResult {
     suite: String,
     #[serde(default)]
     args: Vec<String>,
@@ -48,7 +48,7 @@ struct Run {
 
 impl SuiteResult {
     /// Returns the results in each `docs/results/NAME.json` in the order of `suites.toml`, the one-file solution first.
-    pub fn all_in(names: &[&str]) -> Vec<(Suite, SuiteResult)> {
+    pub(super) fn all_in(names: &[&str]) -> Vec<(Suite, SuiteResult)> {
         let mut results: Vec<SuiteResult> = names
             .iter()
             .flat_map(|name| read::<Vec<SuiteResult>>(&format!("docs/results/{name}.json")))
@@ -65,28 +65,28 @@ impl SuiteResult {
             .collect()
     }
 
-    pub fn is_one_file(&self) -> bool {
+    pub(super) fn is_one_file(&self) -> bool {
         self.args == ONE_FILE
     }
 
     /// Returns whether the machine's load has distorted the metrics.
-    pub fn is_overloaded(&self) -> bool {
+    pub(super) fn is_overloaded(&self) -> bool {
         self.caveat
             .as_ref()
             .is_some_and(|caveat| caveat.contains("overloaded"))
     }
 
-    pub fn run_count(&self) -> usize {
+    pub(super) fn run_count(&self) -> usize {
         self.runs.len()
     }
 
     /// Returns whether every run has a metric.
-    pub fn has_metric(&self, name: &str) -> bool {
+    pub(super) fn has_metric(&self, name: &str) -> bool {
         self.runs.iter().all(|run| run.figures.contains_key(name))
     }
 
     /// Returns the worst value of a metric in any run.
-    pub fn metric(&self, name: &str) -> f64 {
+    pub(super) fn metric(&self, name: &str) -> f64 {
         let is_valid = self.runs.iter().all(|run| run.is_valid);
         assert!(is_valid, "{} is not valid", self.suite);
         self.runs

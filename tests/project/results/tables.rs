@@ -178,7 +178,7 @@ impl Row {
 }
 
 /// Returns an excerpt of the table of `make test-broadcast`.
-pub fn first_command() -> String {
+pub(super) fn first_command() -> String {
     let rows = Row::all_in(SIMULATED);
     let line = |label: &str, [one_file, hardened]: [[String; 3]; 2], result: &str| {
         let cells =
@@ -271,7 +271,7 @@ fn on_maelstrom(suites: &[&str], columns: &[Column]) -> String {
 }
 
 /// Returns the table of a challenge on Maelstrom, or `None` if there is none for `challenge`.
-pub fn maelstrom(challenge: &str) -> Option<String> {
+pub(super) fn maelstrom(challenge: &str) -> Option<String> {
     Some(match challenge {
         "broadcast" => on_maelstrom(
             &["broadcast-3d", "broadcast-swift", "broadcast-3e"],
@@ -285,12 +285,12 @@ pub fn maelstrom(challenge: &str) -> Option<String> {
 }
 
 /// Says when the runs on Maelstrom were measured.
-pub fn maelstrom_origins() -> String {
+pub(super) fn maelstrom_origins() -> String {
     origins(&Row::all_in(MAELSTROM))
 }
 
 /// Returns the table of the simulated runs, with both solutions in each cell, followed by their release.
-pub fn simulated() -> String {
+pub(super) fn simulated() -> String {
     let rows = Row::all_in(SIMULATED);
     let line = |hardened: &Row| {
         let one_file = Row::find(&rows, &hardened.suite().name, true).unwrap();
@@ -318,7 +318,7 @@ fn origins(rows: &[Row]) -> String {
 }
 
 /// Returns the README's cell for a challenge's one-file solution, or `None` if it has none.
-pub fn one_file_cell(challenge: &str) -> Option<String> {
+pub(super) fn one_file_cell(challenge: &str) -> Option<String> {
     let path = one_file_path(challenge);
     let source = fs::read_to_string(root().join(&path)).ok()?;
     Some(format!("[{} lines]({path})", source.lines().count()))

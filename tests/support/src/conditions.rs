@@ -10,7 +10,7 @@ use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use rand::RngExt;
 
 /// The highest one-way latency for which bounds are stated. It is that of challenges 3d and 3e.
-pub const MAX_LATENCY: Duration = ms(100);
+pub(crate) const MAX_LATENCY: Duration = ms(100);
 
 /// The highest one-way latency of a *fast* network. Any other network is *slow*.
 pub(crate) const MAX_FAST_LATENCY: Duration = ms(10);

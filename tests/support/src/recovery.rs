@@ -37,7 +37,7 @@ pub struct Bounds {
     /// The time from the end of a fault until every node serves and has every value.
     pub recovery: Bound,
     /// The time until a majority serves while a minority is dead or cut off.
-    pub failover: Bound,
+    failover: Bound,
 }
 
 impl Bounds {

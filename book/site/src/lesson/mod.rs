@@ -16,12 +16,12 @@ use pulldown_cmark::{
 };
 
 use self::spec::Command;
-pub use self::spec::LessonSpec;
+pub(crate) use self::spec::LessonSpec;
 use crate::excerpt::Location;
 use crate::highlight;
 
 /// Resolves the links and code excerpts of the file that is being rendered.
-pub trait Resolver {
+pub(crate) trait Resolver {
     /// Returns the site URL for a relative link.
     fn resolve_link(&mut self, link: &str) -> String;
 
@@ -31,7 +31,7 @@ pub trait Resolver {
 }
 
 /// A rendered file.
-pub struct RenderedMarkdown {
+pub(crate) struct RenderedMarkdown {
     /// The rendered HTML.
     pub html: String,
     /// The text of the first heading.
@@ -43,7 +43,7 @@ pub struct RenderedMarkdown {
 }
 
 /// Renders Markdown.
-pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
+pub(crate) fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
     Writer::parse(text, CommandStyle::Text, resolver).finish()
 }
 
@@ -52,7 +52,7 @@ pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
 ///
 /// `spec` is the lesson's `lesson.toml`. Fails if a heading in `spec` is missing from the text, or if a command names
 /// an unknown scenario or step.
-pub fn render_lesson(
+pub(crate) fn render_lesson(
     text: &str,
     file: &Path,
     spec: &LessonSpec,
@@ -69,7 +69,7 @@ pub fn render_lesson(
 /// Renders text of a lesson for a page without a cluster: a further page, or the hints on the editor page.
 /// Commands that replay a scenario become links to the lesson page. These links are relative, because both pages are in
 /// the same directory.
-pub fn render_with_links(
+pub(crate) fn render_with_links(
     text: &str,
     spec: &LessonSpec,
     resolver: &mut dyn Resolver,

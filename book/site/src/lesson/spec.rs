@@ -18,7 +18,7 @@ const COMMAND_PREFIX: &str = "make lesson-";
 
 /// The steps and scenarios of one lesson. Parsing validates all cross-references between steps and scenarios.
 #[derive(Default, Deserialize)]
-pub struct LessonSpec {
+pub(crate) struct LessonSpec {
     #[serde(skip)]
     challenge: String,
     /// The file names of the lesson's pages other than `README.md`.
@@ -152,7 +152,7 @@ impl Command<'_> {
 
 impl LessonSpec {
     /// Reads the `lesson.toml` of a challenge. If the file does not exist, the result has no steps and no scenarios.
-    pub fn read(repository: &Path, challenge: &str) -> Result<LessonSpec> {
+    pub(crate) fn read(repository: &Path, challenge: &str) -> Result<LessonSpec> {
         let file = repository.join(format!("challenges/{challenge}/lesson.toml"));
         let text = if file.exists() {
             fs::read_to_string(&file)?
@@ -202,18 +202,18 @@ impl LessonSpec {
     }
 
     /// Returns whether `file`, which is relative to the repository, is one of the lesson's further pages.
-    pub fn has_page(&self, file: &Path) -> bool {
+    pub(crate) fn has_page(&self, file: &Path) -> bool {
         let folder = Path::new("challenges").join(&self.challenge);
         self.pages.iter().any(|page| folder.join(page) == file)
     }
 
     /// Returns the number of steps.
-    pub fn step_count(&self) -> usize {
+    pub(crate) fn step_count(&self) -> usize {
         self.steps.len()
     }
 
     /// Returns the data for the page's scripts. `lesson.js` describes the format as the type `About`.
-    pub fn page_data(&self) -> Json {
+    pub(crate) fn page_data(&self) -> Json {
         // The scripts read the expected verdicts of a scenario from the key "claim".
         let runs: BTreeMap<&str, Json> = self
             .runs
@@ -225,7 +225,7 @@ impl LessonSpec {
 
     /// Returns the data for the scripts of a further page, which opens with `step` in the scenario
     /// `run`. Fails unless the lesson expects a verdict for that pair.
-    pub fn sequel_data(&self, run: &str, step: &str) -> Result<Json> {
+    pub(crate) fn sequel_data(&self, run: &str, step: &str) -> Result<Json> {
         ensure!(
             self.find_run(run)?.expected_verdict(step).is_some(),
             "the page opens with run {run}, which expects no verdict for step {step}"

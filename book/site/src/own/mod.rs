@@ -12,7 +12,7 @@ use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
 use serde::{Deserialize, Serialize};
 
 /// The workloads of the Gossip Glomers challenges, in order, with the paths of their protocol descriptions.
-pub const CHALLENGES: [(&str, &str); 6] = [
+pub(crate) const CHALLENGES: [(&str, &str); 6] = [
     (
         "echo",
         "maelstrom/harness/src/run/workload/echo/protocol.md",
@@ -40,13 +40,13 @@ pub const CHALLENGES: [(&str, &str); 6] = [
 ];
 
 /// The path of the document that describes the JavaScript API for writing nodes.
-pub const API_REFERENCE_PATH: &str = "book/own/api.md";
+pub(crate) const API_REFERENCE_PATH: &str = "book/own/api.md";
 
 /// The directory of task texts. It has one file per challenge, such as `3c.md`.
-pub const TASK_TEXT_DIR: &str = "book/own/tasks";
+pub(crate) const TASK_TEXT_DIR: &str = "book/own/tasks";
 
 /// The code that the editor initially contains.
-pub const STARTER_CODE: &str = "\
+pub(crate) const STARTER_CODE: &str = "\
 // Every node runs this code.
 // `handle` returns the reply to a request.
 async function handle(request, cx) {
@@ -59,7 +59,7 @@ async function handle(request, cx) {
 
 /// The official test of a Gossip Glomers challenge, in the form that the web page needs to run it.
 #[derive(Debug, PartialEq, Serialize)]
-pub struct Test {
+pub(crate) struct Test {
     /// The challenge's ID, such as `3d`.
     pub name: String,
     /// The parameters of the test, such as the node count. The page sends them to the simulator in a request, which the
@@ -87,7 +87,7 @@ struct Suite {
 }
 
 /// Returns the official tests of a workload.
-pub fn official_tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
+pub(crate) fn official_tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
     let text = fs::read_to_string(repository.join("maelstrom/suites.toml"))?;
     let suites: Suites = toml::from_str(&text).context("suites.toml")?;
     let prefix = format!("-w {workload} ");
@@ -153,7 +153,7 @@ fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Va
 
 /// Reads the protocol description at `protocol_path`, and returns two of its sections: the task and the checker's
 /// requirements. The sections about the command line are omitted.
-pub fn read_protocol(repository: &Path, protocol_path: &str) -> Result<[String; 2]> {
+pub(crate) fn read_protocol(repository: &Path, protocol_path: &str) -> Result<[String; 2]> {
     let text = fs::read_to_string(repository.join(protocol_path))
         .with_context(|| protocol_path.to_owned())?;
     let mut sections = text.split("\n## ");
@@ -167,7 +167,7 @@ pub fn read_protocol(repository: &Path, protocol_path: &str) -> Result<[String; 
 
 /// Returns a hint for each step of a lesson. A hint is a `(name, text)` pair. The text is the start of the step's
 /// section, up to the first code block.
-pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
+pub(crate) fn extract_hints(lesson: &str) -> Vec<(String, String)> {
     let sections = lesson.split("\n## ").skip(1);
     let steps = sections.filter_map(|section| {
         let (heading, text) = section.split_once('\n')?;
@@ -198,7 +198,7 @@ fn before_first_code_block(markdown: &str) -> &str {
 }
 
 /// The rendered text sections of an editor page.
-pub struct Texts<'a> {
+pub(crate) struct Texts<'a> {
     /// The ID (such as `3d`) and the task text of each official challenge.
     pub tasks: Vec<(&'a str, Markup)>,
     /// The requests and replies of the workload.
@@ -213,7 +213,7 @@ pub struct Texts<'a> {
 
 /// Renders the page's text and editor, which appear beside the animated view of the cluster. `next` is the URL of the
 /// next workload's page, if there is one.
-pub fn render_content(texts: &Texts, next: Option<&str>) -> Markup {
+pub(crate) fn render_content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
         div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {
             @for (name, _) in &texts.tasks { button id={ "part-" (name) } { (name) } }

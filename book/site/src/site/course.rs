@@ -5,10 +5,10 @@ use maud::{Markup, html};
 use crate::lesson::RenderedMarkdown;
 
 /// The path of lesson 0, the introduction. Unlike the other lessons, it is not the README of a challenge.
-pub const BASICS_PATH: &str = "docs/basics.md";
+pub(super) const BASICS_PATH: &str = "docs/basics.md";
 
 /// The introductory text for the index page and for link previews.
-pub const TAGLINE: &str = "Each lesson starts with a program that fails and ends with one that survives. \
+pub(super) const TAGLINE: &str = "Each lesson starts with a program that fails and ends with one that survives. \
     The cluster runs in your browser, so you can partition it, crash its nodes and see what the checker finds.";
 
 /// The part of the course that a lesson belongs to.
@@ -26,7 +26,7 @@ enum Part {
 }
 
 /// A lesson's place in the course.
-pub struct LessonEntry {
+pub(super) struct LessonEntry {
     /// The name of the lesson's directory in `challenges/`.
     pub name: &'static str,
     part: Part,
@@ -37,7 +37,7 @@ const fn entry(name: &'static str, part: Part) -> LessonEntry {
 }
 
 /// The lessons in reading order. The top-level README links to them in the same order.
-pub const LESSONS: [LessonEntry; 14] = [
+pub(super) const LESSONS: [LessonEntry; 14] = [
     entry("echo", Part::Official(&["1"])),
     entry("unique-ids", Part::Official(&["2"])),
     entry("broadcast", Part::Official(&["3a", "3b", "3c", "3d", "3e"])),
@@ -55,7 +55,7 @@ pub const LESSONS: [LessonEntry; 14] = [
 ];
 
 /// A further page of a lesson that has a cluster of its own.
-pub struct Sequel {
+pub(super) struct Sequel {
     /// The page's path in the repository.
     pub path: &'static str,
     /// The scenario with which the page opens.
@@ -64,7 +64,7 @@ pub struct Sequel {
     pub step: &'static str,
 }
 
-pub const SEQUELS: [Sequel; 3] = [
+pub(super) const SEQUELS: [Sequel; 3] = [
     Sequel {
         path: "challenges/broadcast/FAILOVER.md",
         run: "stranded",
@@ -83,7 +83,7 @@ pub const SEQUELS: [Sequel; 3] = [
 ];
 
 /// A lesson's card on the index page.
-pub struct Card {
+pub(super) struct Card {
     pub entry: &'static LessonEntry,
     pub lesson: RenderedMarkdown,
     /// The number of steps in the lesson, for the progress bar. A lesson develops its solution in *steps*, each of
@@ -92,7 +92,7 @@ pub struct Card {
 }
 
 /// The URLs of lesson 0, the runtime's lesson, the glossary and the top-level README.
-pub struct Links {
+pub(super) struct Links {
     pub basics: String,
     pub runtime: String,
     pub glossary: String,
@@ -100,7 +100,7 @@ pub struct Links {
 }
 
 /// Returns the navigation links of lesson 0. `root` is the relative path from that page to the site's root.
-pub fn basics_nav(root: &str, links: &Links) -> Markup {
+pub(super) fn basics_nav(root: &str, links: &Links) -> Markup {
     let first_lesson = LESSONS[0].name;
     html! {
         b { "lesson 0" }
@@ -110,7 +110,7 @@ pub fn basics_nav(root: &str, links: &Links) -> Markup {
 }
 
 /// Returns the content of the index page.
-pub fn render_index(cards: &[Card], links: &Links) -> Markup {
+pub(super) fn render_index(cards: &[Card], links: &Links) -> Markup {
     html! {
         header.hero {
             h1 { "Distributed systems that run while you read" }

@@ -21,7 +21,7 @@ use crate::{assets, claims, highlight, own};
 const IMAGE_EXTENSIONS: [&str; 4] = ["svg", "png", "jpg", "gif"];
 
 /// The build options. They correspond to the command-line options of `book-site`.
-pub struct Options<'a> {
+pub(crate) struct Options<'a> {
     /// The path of the simulator's WebAssembly module.
     pub module: &'a Path,
     pub out: &'a Path,
@@ -32,7 +32,7 @@ pub struct Options<'a> {
 }
 
 /// Builds the site, and returns the number of pages.
-pub fn build(repository: &Path, options: &Options) -> Result<usize> {
+pub(crate) fn build(repository: &Path, options: &Options) -> Result<usize> {
     let &Options {
         module,
         out,

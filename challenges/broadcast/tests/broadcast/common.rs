@@ -14,14 +14,14 @@ use glomers::Context;
 
 /// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches
 /// values before it sends them.
-pub fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
+pub(crate) fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| Broadcast::new(cx, windows))
         .latency(Latency::constant(ms(100)))
 }
 
 /// Returns the client load that Fly.io's challenges 3d and 3e specify.
-pub fn load() -> Load {
+pub(crate) fn load() -> Load {
     Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(20))
@@ -29,14 +29,14 @@ pub fn load() -> Load {
 
 /// A value whose broadcast was acknowledged. Records which node acknowledged it, and when.
 #[derive(Clone, Copy, Debug)]
-pub struct AcknowledgedValue {
+pub(crate) struct AcknowledgedValue {
     pub value: i64,
     pub node: usize,
     pub acked_at: Duration,
 }
 
 /// A successful read. Records the values that it returned, the node that served it, and when it was invoked.
-pub struct Read {
+pub(crate) struct Read {
     pub values: BTreeSet<i64>,
     pub node: usize,
     pub invoked_at: Duration,
@@ -68,7 +68,7 @@ fn as_integer(value: &Value) -> i64 {
     value.as_int().expect("a value is an integer")
 }
 
-pub fn acknowledged_values(run: &Run, node_count: usize) -> Vec<AcknowledgedValue> {
+pub(crate) fn acknowledged_values(run: &Run, node_count: usize) -> Vec<AcknowledgedValue> {
     let pairs = ok_pairs(run, "broadcast");
     pairs
         .map(|(invocation, completion)| AcknowledgedValue {
@@ -79,7 +79,7 @@ pub fn acknowledged_values(run: &Run, node_count: usize) -> Vec<AcknowledgedValu
         .collect()
 }
 
-pub fn reads(run: &Run, node_count: usize) -> Vec<Read> {
+pub(crate) fn reads(run: &Run, node_count: usize) -> Vec<Read> {
     let pairs = ok_pairs(run, "read");
     pairs
         .map(|(invocation, completion)| {
@@ -95,7 +95,7 @@ pub fn reads(run: &Run, node_count: usize) -> Vec<Read> {
 
 /// Asserts that the nodes converge within `max_delay` after the network heals at `healed_at`. Every read that starts at
 /// `healed_at + max_delay` or later must include every value that was acknowledged before the network healed.
-pub fn assert_converged_after(
+pub(crate) fn assert_converged_after(
     run: &Run,
     node_count: usize,
     healed_at: Duration,

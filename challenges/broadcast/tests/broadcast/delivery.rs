@@ -15,7 +15,7 @@ use eddy_harness::simulation::Run;
 use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.
-pub struct DeliveryTimes {
+pub(crate) struct DeliveryTimes {
     /// One pair per value: when the value was acknowledged, and its delivery time. Acknowledgement times are relative
     /// to the start of the history. The pairs are sorted by delivery time.
     times: Vec<(Duration, Duration)>,
@@ -27,7 +27,7 @@ impl DeliveryTimes {
     /// # Panics
     ///
     /// Panics if the run did not record all messages, or if an acknowledged value did not reach every node.
-    pub fn from_run(run: &Run, node_count: usize) -> Self {
+    pub(crate) fn from_run(run: &Run, node_count: usize) -> Self {
         Self::excluding_nodes(run, node_count, &[])
     }
 
@@ -37,7 +37,7 @@ impl DeliveryTimes {
     /// # Panics
     ///
     /// Panics in the same cases as [`DeliveryTimes::from_run`].
-    pub fn excluding_nodes(run: &Run, node_count: usize, dead_nodes: &[usize]) -> Self {
+    pub(crate) fn excluding_nodes(run: &Run, node_count: usize, dead_nodes: &[usize]) -> Self {
         let is_dead = |node: &EndpointId| dead_nodes.contains(&node.index());
         let mut replay = Replay::default();
         for event in run.journal().events() {
@@ -78,19 +78,19 @@ impl DeliveryTimes {
     }
 
     /// Returns a quantile of the delivery times. For example, a `fraction` of 0.5 gives the median.
-    pub fn quantile(&self, fraction: f64) -> Duration {
+    pub(crate) fn quantile(&self, fraction: f64) -> Duration {
         let last = self.times.len() - 1;
         self.times[((fraction * self.times.len() as f64) as usize).min(last)].1
     }
 
     /// Returns the number of values.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.times.len()
     }
 
     /// Returns how long the nodes took to catch up after a fault that ended at time `end`. They have caught up once
     /// every node has all values that were acknowledged by `end`.
-    pub fn catch_up_time(&self, end: Duration) -> Duration {
+    pub(crate) fn catch_up_time(&self, end: Duration) -> Duration {
         let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
         earlier_values
             .map(|(acked_at, delivery_time)| (*acked_at + *delivery_time).saturating_sub(end))
@@ -99,12 +99,12 @@ impl DeliveryTimes {
     }
 
     /// Returns the longest delivery time.
-    pub fn max(&self) -> Duration {
+    pub(crate) fn max(&self) -> Duration {
         self.quantile(1.0)
     }
 
     /// Returns the delivery times of the values acknowledged at or after `start`.
-    pub fn since(&self, start: Duration) -> Self {
+    pub(crate) fn since(&self, start: Duration) -> Self {
         let times = self.times.iter().filter(|(acked_at, _)| *acked_at >= start);
         Self {
             times: times.copied().collect(),

@@ -13,7 +13,7 @@ use glomers::Context;
 
 use crate::common::load;
 
-pub fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
+pub(crate) fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| {
             strategy.node(cx, Windows::balanced())

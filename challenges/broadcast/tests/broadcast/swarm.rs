@@ -8,7 +8,7 @@ use glomers::prelude::*;
 
 /// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because
 /// killing a node would lose any value that no other node has received yet.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
         .latency_up_to(ms(200))
@@ -19,7 +19,7 @@ pub fn swarm() -> Swarm {
 
 /// Runs `Broadcast` nodes in the given configuration, with randomly chosen `Windows`. The windows set how long a node
 /// may delay values in order to send them in batches.
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     let mut rng = config.rng();
     // Choose a preset (`frugal` sends the fewest messages, `swift` is the fastest), or a random gossip interval.
     let windows = match rng.random_range(0..4) {

@@ -10,8 +10,10 @@ mod vector;
 use std::collections::{BTreeMap, VecDeque};
 
 use keys::Keys;
-pub use run::{Item, Run};
-pub use vector::{Origin, Vector};
+pub use run::Item;
+pub(crate) use run::Run;
+pub use vector::Origin;
+pub(crate) use vector::Vector;
 
 /// The maximum number of out-of-order runs that are buffered per origin. Excess runs are dropped, and must be requested
 /// again.

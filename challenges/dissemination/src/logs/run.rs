@@ -20,7 +20,7 @@ pub trait Item: Clone + Serialize + DeserializeOwned + 'static {
 /// A segment of one origin's log. It covers the sequence numbers from `after + 1` through `upto`, but omits superseded
 /// values.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Run<T> {
+pub(crate) struct Run<T> {
     pub(crate) origin: Origin,
     pub(crate) after: u64,
     pub(crate) upto: u64,

@@ -34,16 +34,16 @@ impl From<Origin> for (usize, u32) {
 ///
 /// A vector is serialized as a list of `[node, incarnation, value number]` triples.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Vector(BTreeMap<Origin, u64>);
+pub(crate) struct Vector(BTreeMap<Origin, u64>);
 
 impl Vector {
     /// Returns the value number for `origin`, or 0 if the vector has no entry for that origin.
-    pub fn get(&self, origin: Origin) -> u64 {
+    pub(crate) fn get(&self, origin: Origin) -> u64 {
         self.0.get(&origin).copied().unwrap_or(0)
     }
 
     /// Raises the entry for `origin` to the given value number. Never lowers an entry.
-    pub fn raise(&mut self, origin: Origin, value_number: u64) {
+    pub(crate) fn raise(&mut self, origin: Origin, value_number: u64) {
         if value_number > 0 {
             let entry = self.0.entry(origin).or_default();
             *entry = value_number.max(*entry);
@@ -51,21 +51,21 @@ impl Vector {
     }
 
     /// Merges `other` into this vector. For each origin, the higher of the two value numbers wins.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         for (&origin, &value_number) in &other.0 {
             self.raise(origin, value_number);
         }
     }
 
     /// Returns all entries, sorted by origin.
-    pub fn entries(&self) -> impl Iterator<Item = (Origin, u64)> {
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (Origin, u64)> {
         self.0
             .iter()
             .map(|(&origin, &value_number)| (origin, value_number))
     }
 
     /// Returns whether there are no entries.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 

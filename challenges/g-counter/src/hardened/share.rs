@@ -13,7 +13,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 /// The stored share of a node. Shares are ordered by version, so a newer share is greater than an older share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Share {
+pub(super) struct Share {
     /// The number of times that this share has been replaced.
     pub version: u64,
     /// The sum of all `add` requests that the node has accepted, across restarts. Each amount fits in 64 bits, but the
@@ -24,7 +24,7 @@ pub struct Share {
 
 impl Share {
     /// Returns the next version of the share, with the given total.
-    pub fn next_version(self, total: u128) -> Share {
+    pub(super) fn next_version(self, total: u128) -> Share {
         let version = self.version + 1;
         Share { version, total }
     }
@@ -39,7 +39,7 @@ impl Share {
 /// # Panics
 ///
 /// Panics if seq-kv rejects the request.
-pub async fn take_over(cx: &Context) -> Share {
+pub(super) async fn take_over(cx: &Context) -> Share {
     let increment_version = |stored_json: Option<Box<RawValue>>| {
         let share = parse(cx.id(), stored_json.as_deref(), cx);
         to_raw_value(&share.next_version(share.total)).expect("a share can be written as JSON")
@@ -57,7 +57,7 @@ pub async fn take_over(cx: &Context) -> Share {
 /// # Panics
 ///
 /// Panics if a newer process of this node has taken over the share.
-pub async fn replace(old: Share, new: Share, cx: &Context) {
+pub(super) async fn replace(old: Share, new: Share, cx: &Context) {
     let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
     match with_retries(cx, attempt).await {
         Ok(()) => {}
@@ -78,7 +78,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 /// # Panics
 ///
 /// Panics if seq-kv rejects the request.
-pub async fn read_share(node: &str, cx: &Context) -> Share {
+pub(super) async fn read_share(node: &str, cx: &Context) -> Share {
     let stored_json: Option<Box<RawValue>> =
         with_retries(cx, async |cx| cx.seq_kv().read(node).await)
             .await

@@ -39,7 +39,7 @@ fn int_value(op: &Operation) -> i64 {
 /// Asserts that every read lies between two bounds. A read must include all adds that were acknowledged at least `lag`
 /// before the read began, and all that its own node had acknowledged.
 /// It must not include any add that was invoked after the read completed.
-pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
+pub(crate) fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     let acked_adds: Vec<_> = successful_ops(run, "add").collect();
     let invoked_adds: Vec<_> = run
         .history()
@@ -66,7 +66,7 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
 }
 
 /// Returns the fraction of reads that return less than a read which completed before they began.
-pub fn backward_read_fraction(run: &Run) -> f64 {
+pub(crate) fn backward_read_fraction(run: &Run) -> f64 {
     let reads: Vec<_> = successful_ops(run, "read").collect();
     let backward_reads = reads.iter().filter(|(read, completion)| {
         reads.iter().any(|(_, earlier)| {

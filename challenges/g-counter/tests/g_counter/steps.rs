@@ -20,7 +20,7 @@ fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
         .latency(Latency::constant(ms(10)))
 }
 
-pub fn schedule(commands: &str) -> Schedule {
+pub(crate) fn schedule(commands: &str) -> Schedule {
     let node_names = ["n0", "n1", "n2"].map(str::to_owned);
     Schedule::parse(commands, &node_names).expect("the schedule is valid")
 }

@@ -7,11 +7,11 @@ use glomers::Context;
 
 /// Returns a swarm (a generator of random test configurations). The swarm injects no faults into the links between
 /// nodes, because the nodes communicate only through seq-kv.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }
 
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     // With `Ack::SeqKv`, a node acknowledges an add only after seq-kv has stored it. `period` returns the default
     // interval at which a node rereads the other nodes' totals from seq-kv.
     let counter = |_: &Context| GCounter::new(Options::default());

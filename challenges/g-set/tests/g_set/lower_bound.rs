@@ -12,17 +12,17 @@ use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::simulation::Run;
 
 /// The number of nodes in every run.
-pub const NODES: usize = 5;
+pub(crate) const NODES: usize = 5;
 
 /// The one-way network latency.
-pub const HOP_LATENCY: Duration = Duration::from_millis(100);
+pub(crate) const HOP_LATENCY: Duration = Duration::from_millis(100);
 
 /// Computes three durations for each element, and returns the median of each duration, in this order:
 ///
 /// 1. The stable latency: the time from the element's acknowledgement until the last read that missed the element.
 /// 2. The lower bound on that latency.
 /// 3. The amount by which the stable latency exceeds the lower bound.
-pub fn median_latencies(run: &Run) -> [Duration; 3] {
+pub(crate) fn median_latencies(run: &Run) -> [Duration; 3] {
     let partitions = Partitions::from_run(run);
     let last_miss_times = find_last_misses(run);
     let latencies = successful_ops(run, "add").map(|(add, ack)| {
@@ -44,7 +44,7 @@ pub fn median_latencies(run: &Run) -> [Duration; 3] {
 }
 
 /// Returns the index of the node that an operation was sent to.
-pub fn node_of(operation: &Operation) -> usize {
+pub(crate) fn node_of(operation: &Operation) -> usize {
     match operation.process {
         Process::Client(process) => process as usize % NODES,
         Process::Nemesis => unreachable!("the nemesis is not a client"),
@@ -52,7 +52,7 @@ pub fn node_of(operation: &Operation) -> usize {
 }
 
 /// Returns the elements in the reply to a read.
-pub fn elements_in_read(read: &Operation) -> BTreeSet<i64> {
+pub(crate) fn elements_in_read(read: &Operation) -> BTreeSet<i64> {
     match &read.value {
         Value::Vector(elements_read) => elements_read.iter().map(int_value).collect(),
         _ => panic!("a read returns a vector: {read:?}"),

@@ -9,7 +9,7 @@ use glomers::prelude::*;
 /// node would lose the elements that it has not replicated yet.
 ///
 /// Each run lasts 20 s, and the last 5 s are free of faults.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)
         .latency_up_to(ms(300))
@@ -18,7 +18,7 @@ pub fn swarm() -> Swarm {
 }
 
 /// Runs `GSet` nodes in the given configuration. The interval between their gossip rounds is chosen at random.
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()

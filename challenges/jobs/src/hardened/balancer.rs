@@ -34,7 +34,7 @@ pub(crate) struct Assignment {
 }
 
 /// One node's load balancer, together with the node's own worker.
-pub struct Balancer {
+pub(crate) struct Balancer {
     pub(crate) cx: Context,
     /// This node's index in the list of nodes.
     pub(crate) own_index: usize,
@@ -59,7 +59,7 @@ pub struct Balancer {
 
 impl Balancer {
     /// Creates a balancer that has no jobs yet.
-    pub fn new(cx: &Context, policy: Box<dyn Policy>) -> Self {
+    pub(super) fn new(cx: &Context, policy: Box<dyn Policy>) -> Self {
         let own_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let peers = cx.nodes().iter().map(|_| Peer::default()).collect();
         Self {
@@ -79,7 +79,7 @@ impl Balancer {
     }
 
     /// Sets this node's capacity (its slot count and speed), and reports it to the other nodes.
-    pub fn set_capacity(self: &Rc<Self>, capacity: Capacity) {
+    pub(super) fn set_capacity(self: &Rc<Self>, capacity: Capacity) {
         self.worker.set_capacity(capacity);
         for (index, node) in self.cx.nodes().iter().enumerate() {
             if index != self.own_index {
@@ -92,7 +92,11 @@ impl Balancer {
 
     /// Accepts a job from a client. `units` is the job's amount of work. When the job has run, the returned channel
     /// yields the index of the worker that ran it.
-    pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<WorkerIndex> {
+    pub(super) fn submit(
+        self: &Rc<Self>,
+        id: &JobId,
+        units: u64,
+    ) -> oneshot::Receiver<WorkerIndex> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.intake.borrow_mut().accept_job(id, units, None);
         self.request_scheduling_pass();
@@ -102,7 +106,7 @@ impl Balancer {
     /// Accepts a job from the node with index `from`, and waits until the job has run or has been refused. If the
     /// request's mode is `Mode::Anywhere`, this node may assign the job to any worker. Otherwise it runs the job
     /// itself.
-    pub async fn handle_run_request(self: &Rc<Self>, from: usize, run: Run) -> Outcome {
+    pub(super) async fn handle_run_request(self: &Rc<Self>, from: usize, run: Run) -> Outcome {
         let arrived_at = Instant::now();
         self.record_report(from, &run.report, Some(run.number));
         // The outcome to return if the sender withdraws (cancels) this attempt to run the job.
@@ -142,19 +146,19 @@ impl Balancer {
     }
 
     /// Returns every job that this node has run, and how many times each job ran.
-    pub fn executed_jobs(&self) -> Vec<(JobId, u64)> {
+    pub(super) fn executed_jobs(&self) -> Vec<(JobId, u64)> {
         self.worker.executed_jobs()
     }
 
     /// Builds the reply to a request from another node. The reply includes this node's load report.
-    pub fn build_answer(&self, requester: usize, outcome: Outcome) -> Answer {
+    pub(super) fn build_answer(&self, requester: usize, outcome: Outcome) -> Answer {
         let report = self.make_load_report_for(requester);
         Answer { outcome, report }
     }
 
     /// Records another node's load report. `request_number` is the sequence number of the `run` request that carried
     /// the report, or `None` if another kind of message carried it.
-    pub fn record_report(
+    pub(super) fn record_report(
         self: &Rc<Self>,
         from: usize,
         report: &Report,

@@ -38,7 +38,7 @@ impl Refusal {
 
 /// Performs one *scheduling pass* after another, and never returns. In each pass, the load-balancing policy assigns
 /// waiting jobs to nodes, and this function sends the jobs to those nodes.
-pub async fn run(balancer: &Rc<Balancer>) {
+pub(super) async fn run(balancer: &Rc<Balancer>) {
     loop {
         balancer.wait_for_scheduling_pass().await;
         for assignment in balancer.assign_waiting_jobs() {
@@ -248,7 +248,11 @@ impl Balancer {
 
     /// Answers a status query about a job. A job is reported as `Held` if it is queued or running. If this node does
     /// not have the job, it cancels the attempt, so that a delayed request cannot start the job.
-    pub fn handle_status_query(self: &Rc<Self>, from: usize, query: &StatusQuery) -> Outcome {
+    pub(super) fn handle_status_query(
+        self: &Rc<Self>,
+        from: usize,
+        query: &StatusQuery,
+    ) -> Outcome {
         self.record_report(from, &query.report, None);
         let now = Instant::now();
         let intake = &mut *self.intake.borrow_mut();

@@ -14,7 +14,7 @@ const RETENTION: Duration = Duration::from_secs(300);
 
 /// A map from jobs to values. Each value is kept for at least [`RETENTION`] after its insertion.
 #[derive(Default)]
-pub struct ExpiringMap<V> {
+pub(super) struct ExpiringMap<V> {
     /// The value and the expiry time for each job.
     values: BTreeMap<JobId, (V, Instant)>,
     /// The keys of `values`, sorted by expiry time.
@@ -22,12 +22,12 @@ pub struct ExpiringMap<V> {
 }
 
 impl<V: Copy> ExpiringMap<V> {
-    pub fn get(&self, job: &JobId) -> Option<V> {
+    pub(super) fn get(&self, job: &JobId) -> Option<V> {
         self.values.get(job).map(|(value, _)| *value)
     }
 
     /// Sets the value of a job, and removes the values that have expired.
-    pub fn insert(&mut self, job: &JobId, value: V, now: Instant) {
+    pub(super) fn insert(&mut self, job: &JobId, value: V, now: Instant) {
         let expires_at = now + RETENTION;
         if let Some((_, old_expiry)) = self.values.insert(job.clone(), (value, expires_at)) {
             self.expiries.remove(&(old_expiry, job.clone()));

@@ -9,11 +9,11 @@ use tokio::time::Instant;
 
 /// A worker that fails to reply to this many requests in a row is suspected of having crashed. It gets no jobs while it
 /// is suspected.
-pub const MAX_MISSED_REPLIES: u32 = 2;
+pub(super) const MAX_MISSED_REPLIES: u32 = 2;
 
 /// The minimum interval between probes, which test whether a suspected worker is alive. A node sends probes only when a
 /// new job arrives, so the actual interval can be longer.
-pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
+const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The window that a worker gets when it stops being suspected. Each reply then raises the window by one.
 const RECOVERY_WINDOW: usize = 1;
@@ -24,7 +24,7 @@ const MAX_WINDOW: usize = 1024;
 
 /// The health of one worker.
 #[derive(Debug)]
-pub struct Health {
+pub(crate) struct Health {
     missed_replies: u32,
     /// The number of *overdue* jobs: jobs whose reply is late. A job stops being overdue when this node stops asking
     /// the worker about it.
@@ -47,17 +47,17 @@ impl Default for Health {
 
 impl Health {
     /// Returns whether the worker may get another job, given that it already has `outstanding` unanswered jobs.
-    pub fn is_usable(&self, outstanding: usize) -> bool {
+    pub(super) fn is_usable(&self, outstanding: usize) -> bool {
         !self.is_suspected() && self.overdue_jobs == 0 && outstanding < self.window
     }
 
     /// Returns whether the worker is suspected of having crashed.
-    pub fn is_suspected(&self) -> bool {
+    pub(super) fn is_suspected(&self) -> bool {
         self.missed_replies >= MAX_MISSED_REPLIES
     }
 
     /// Records any message from the worker, which shows that the worker is alive.
-    pub fn record_message(&mut self) {
+    pub(super) fn record_message(&mut self) {
         if self.is_suspected() {
             self.window = RECOVERY_WINDOW;
         }
@@ -65,17 +65,17 @@ impl Health {
     }
 
     /// Records the reply to a job, and raises the window by one.
-    pub fn record_reply(&mut self) {
+    pub(super) fn record_reply(&mut self) {
         self.window = (self.window + 1).min(MAX_WINDOW);
     }
 
     /// Records that a request timed out.
-    pub fn record_timeout(&mut self) {
+    pub(super) fn record_timeout(&mut self) {
         self.missed_replies += 1;
     }
 
     /// Records that a job has become overdue (`true`), or is no longer overdue (`false`).
-    pub fn update_overdue_count(&mut self, is_overdue: bool) {
+    pub(super) fn update_overdue_count(&mut self, is_overdue: bool) {
         if is_overdue {
             self.overdue_jobs += 1;
         } else {
@@ -85,7 +85,7 @@ impl Health {
 
     /// Returns whether a probe is due. If so, the caller must send the probe, and no further probe is due for
     /// `PROBE_INTERVAL`.
-    pub fn try_start_probe(&mut self, now: Instant) -> bool {
+    pub(super) fn try_start_probe(&mut self, now: Instant) -> bool {
         let is_due = self.next_probe_at.is_none_or(|at| at <= now);
         if is_due {
             self.next_probe_at = Some(now + PROBE_INTERVAL);

@@ -23,11 +23,11 @@ struct OpenJob {
 }
 
 /// The index of a worker in the list of nodes.
-pub type WorkerIndex = usize;
+pub(super) type WorkerIndex = usize;
 
 /// A node's open jobs (accepted but not completed) and recently completed jobs.
 #[derive(Default)]
-pub struct Intake {
+pub(crate) struct Intake {
     open_jobs: BTreeMap<JobId, OpenJob>,
     /// The worker that ran each recently completed job.
     completed_jobs: ExpiringMap<WorkerIndex>,
@@ -41,7 +41,7 @@ impl Intake {
     ///
     /// `units` is the job's size, in units of work. `forwarded_attempt` is `None` if the job came directly from a
     /// client. Otherwise it identifies the attempt in which another node forwarded the job.
-    pub fn accept_job(
+    pub(super) fn accept_job(
         &mut self,
         id: &JobId,
         units: u64,
@@ -80,12 +80,12 @@ impl Intake {
     }
 
     /// Returns the current attempt of a job, or `None` if the job is not open.
-    pub fn attempt(&self, id: &JobId) -> Option<Attempt> {
+    pub(super) fn attempt(&self, id: &JobId) -> Option<Attempt> {
         self.open_jobs.get(id).map(|open_job| open_job.attempt)
     }
 
     /// Returns whether the job is open and was forwarded by another node.
-    pub fn is_open_and_forwarded(&self, id: &JobId) -> bool {
+    pub(super) fn is_open_and_forwarded(&self, id: &JobId) -> bool {
         self.open_jobs
             .get(id)
             .is_some_and(|open_job| open_job.is_forwarded)
@@ -93,7 +93,7 @@ impl Intake {
 
     /// Drops a forwarded job because the forwarding node wants it back. Does nothing if the job is already assigned to
     /// a worker.
-    pub fn withdraw_forwarded(&mut self, id: &JobId) {
+    pub(super) fn withdraw_forwarded(&mut self, id: &JobId) {
         let previous_len = self.waiting_jobs.len();
         self.waiting_jobs
             .retain(|job| job.id != *id || !job.is_passed);
@@ -103,12 +103,12 @@ impl Intake {
     }
 
     /// Returns the worker that ran a job, or `None` if the job is not among the recently completed jobs.
-    pub fn worker_of(&self, id: &JobId) -> Option<WorkerIndex> {
+    pub(super) fn worker_of(&self, id: &JobId) -> Option<WorkerIndex> {
         self.completed_jobs.get(id)
     }
 
     /// Returns the jobs that are waiting for a worker.
-    pub fn waiting_jobs_mut(&mut self) -> &mut Vec<Job> {
+    pub(super) fn waiting_jobs_mut(&mut self) -> &mut Vec<Job> {
         &mut self.waiting_jobs
     }
 
@@ -116,7 +116,7 @@ impl Intake {
     ///
     /// An `Attempt` has two counters. The node that got the job from the client increments `round`. A node that got the
     /// job from another node increments `turn`.
-    pub fn requeue(&mut self, job: Job) {
+    pub(super) fn requeue(&mut self, job: Job) {
         if let Some(open_job) = self.open_jobs.get_mut(&job.id) {
             if job.is_passed {
                 open_job.attempt.turn += 1;
@@ -128,7 +128,7 @@ impl Intake {
     }
 
     /// Records that a job has run, and notifies its waiters.
-    pub fn complete_job(&mut self, id: &JobId, worker: WorkerIndex) {
+    pub(super) fn complete_job(&mut self, id: &JobId, worker: WorkerIndex) {
         self.completed_jobs.insert(id, worker, Instant::now());
         for waiter in self.remove_job(id) {
             // Sending fails only if the waiter has given up, which is harmless.
@@ -137,7 +137,7 @@ impl Intake {
     }
 
     /// Removes an open job and returns its waiters.
-    pub fn remove_job(&mut self, id: &JobId) -> Vec<oneshot::Sender<WorkerIndex>> {
+    pub(super) fn remove_job(&mut self, id: &JobId) -> Vec<oneshot::Sender<WorkerIndex>> {
         let open_job = self.open_jobs.remove(id);
         open_job
             .map(|open_job| open_job.waiters)

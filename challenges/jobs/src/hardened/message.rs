@@ -7,11 +7,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 /// The ID of a job.
-pub type JobId = Rc<str>;
+pub(crate) type JobId = Rc<str>;
 
 /// A worker's speed and its number of slots. A slot runs one job at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Capacity {
+pub(crate) struct Capacity {
     /// The number of jobs that can run concurrently.
     pub slots: usize,
     /// Milliseconds per unit of work.
@@ -31,7 +31,7 @@ impl Capacity {
 
 /// A worker's load at the time the report was sent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Report {
+pub(crate) struct Report {
     /// A number that changes when the node restarts.
     pub incarnation: u64,
     /// The worker's capacity, or `None` if the test harness has not configured the worker yet.
@@ -50,7 +50,7 @@ pub struct Report {
 ///
 /// The node that receives a job from a client may forward the job to a *dispatcher*, which then chooses the worker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Attempt {
+pub(crate) struct Attempt {
     /// How many times the job has been retried by the node that received it from the client.
     pub round: u32,
     /// Counts the dispatcher's attempts within one `round`, starting at 1. It is 0 if the job was not forwarded to a
@@ -61,7 +61,7 @@ pub struct Attempt {
 /// How the receiver of a job must handle it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Mode {
+pub(crate) enum Mode {
     /// The receiver adds the job to the end of its queue.
     Queue,
     /// The receiver runs the job if a slot is free or about to become free, and refuses the job otherwise.
@@ -72,7 +72,7 @@ pub enum Mode {
 
 /// A request to run a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Run {
+pub(crate) struct Run {
     /// The job.
     pub job: JobId,
     /// Units of work.
@@ -89,7 +89,7 @@ pub struct Run {
 
 /// A status query about an overdue job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StatusQuery {
+pub(crate) struct StatusQuery {
     /// The job.
     pub job: JobId,
     /// The attempt in question. If the receiver does not have the job, it promises to refuse this attempt and all
@@ -104,7 +104,7 @@ pub struct StatusQuery {
 /// The answer to a [`Run`], a [`StatusQuery`] or a probe. A probe is a request that only checks whether a node is
 /// alive.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Answer {
+pub(crate) struct Answer {
     /// The status of the job or the node.
     pub outcome: Outcome,
     /// The sender's load.
@@ -114,7 +114,7 @@ pub struct Answer {
 /// The status of a job, or the reply to a probe.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Outcome {
+pub(crate) enum Outcome {
     /// The job has run.
     Ran {
         /// The node that ran it.

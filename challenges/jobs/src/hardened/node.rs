@@ -20,7 +20,7 @@ const UNITS: RangeInclusive<u64> = 0..=1_000_000;
 /// A request from the test harness, a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     /// Sets this node's capacity: its speed and its number of slots.
     Capacity(Capacity),
     /// Submits a client's job, which may run on any node.
@@ -45,7 +45,7 @@ pub enum Request {
 /// A reply to the test harness, a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     /// The capacity has been set.
     CapacityOk {},
     /// The job has run.
@@ -63,13 +63,13 @@ pub enum Reply {
 }
 
 /// A node that runs jobs and distributes them to other nodes.
-pub struct Jobs {
+pub(crate) struct Jobs {
     balancer: Rc<Balancer>,
 }
 
 impl Jobs {
     /// Creates a node that chooses workers with `policy`.
-    pub fn new(cx: &Context, policy: impl Policy + 'static) -> Self {
+    pub(crate) fn new(cx: &Context, policy: impl Policy + 'static) -> Self {
         Self {
             balancer: Rc::new(Balancer::new(cx, Box::new(policy))),
         }

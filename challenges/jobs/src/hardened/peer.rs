@@ -24,20 +24,20 @@ const INITIAL_ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// A counter with exponential decay.
 #[derive(Debug, Default)]
-pub struct DecayingCount {
+pub(crate) struct DecayingCount {
     count: f64,
     updated_at: Option<Instant>,
 }
 
 impl DecayingCount {
     /// Returns the count. The weight of an event halves every second.
-    pub fn count(&self, now: Instant) -> f64 {
+    pub(super) fn count(&self, now: Instant) -> f64 {
         let age = self.updated_at.map_or(Duration::ZERO, |at| now - at);
         self.count * decay_factor(age)
     }
 
     /// Counts an event.
-    pub fn add(&mut self, now: Instant) {
+    pub(super) fn add(&mut self, now: Instant) {
         self.count = self.count(now) + 1.0;
         self.updated_at = Some(now);
     }
@@ -68,7 +68,7 @@ impl RoundTripEstimate {
 
 /// This node's view of another node.
 #[derive(Debug, Default)]
-pub struct Peer {
+pub(crate) struct Peer {
     pub health: Health,
     /// The number of jobs that were sent to the peer and still await a reply.
     pub outstanding: usize,
@@ -98,24 +98,24 @@ pub struct Peer {
 
 impl Peer {
     /// Returns whether the peer has reported its capacity.
-    pub fn has_reported_capacity(&self) -> bool {
+    pub(super) fn has_reported_capacity(&self) -> bool {
         self.capacity.is_some()
     }
 
     /// Returns the estimated one-way latency, which is half of the shortest recent round trip.
-    pub fn one_way_latency(&self) -> Duration {
+    fn one_way_latency(&self) -> Duration {
         self.round_trip.minimum.unwrap_or_default() / 2
     }
 
     /// Returns the timeout for a request to this peer.
-    pub fn reply_timeout(&self) -> Duration {
+    pub(super) fn reply_timeout(&self) -> Duration {
         let mean = self.round_trip.mean.unwrap_or(INITIAL_ROUND_TRIP);
         MIN_REPLY_TIMEOUT.max(mean + self.round_trip.deviation * 4)
     }
 
     /// Updates this view from the peer's load report. An outdated report counts only as evidence that the peer is
     /// alive.
-    pub fn apply_report(&mut self, report: &Report, now: Instant) {
+    pub(super) fn apply_report(&mut self, report: &Report, now: Instant) {
         self.health.record_message();
         // `report.seen` is the highest sequence number that the peer has received. Sequence numbers start over when
         // this node restarts, so a number above `last_sent_number` is from before the restart. Ignore such a number. If
@@ -147,7 +147,7 @@ impl Peer {
 
     /// Returns this peer as a `Candidate`, which is the input of a load-balancing policy. Returns `None` if the peer's
     /// capacity is unknown. `position` is the peer's index in the list of nodes.
-    pub fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
+    pub(super) fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
         let mut candidate = Candidate {
             position,
             capacity: self.capacity?,
@@ -166,7 +166,7 @@ impl Peer {
     /// Records that a job with `units` units of work is being sent to the peer. Returns the job's sequence number. A
     /// job sent with `Mode::Anywhere` is not counted against the peer's slots, because that mode lets the peer forward
     /// the job to another node.
-    pub fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
+    pub(super) fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.last_sent_number += 1;
         self.outstanding += 1;
         // The candidate's position is not used here, so 0 is a placeholder.
@@ -180,7 +180,7 @@ impl Peer {
     }
 
     /// Records that the job with this sequence number no longer awaits a reply.
-    pub fn remove_outstanding(&mut self, number: u64) {
+    pub(super) fn remove_outstanding(&mut self, number: u64) {
         self.outstanding -= 1;
         self.in_flight
             .retain(|&(sent_number, _)| sent_number != number);
@@ -188,7 +188,12 @@ impl Peer {
 
     /// Records the reply to a job. `elapsed` is the time since the job was sent, and `time_at_worker` is how much of
     /// that time the job spent at the worker.
-    pub fn record_reply(&mut self, elapsed: Duration, time_at_worker: Duration, now: Instant) {
+    pub(super) fn record_reply(
+        &mut self,
+        elapsed: Duration,
+        time_at_worker: Duration,
+        now: Instant,
+    ) {
         self.health.record_reply();
         self.round_trip
             .record_round_trip(elapsed.saturating_sub(time_at_worker));
@@ -196,13 +201,13 @@ impl Peer {
     }
 
     /// Records a round trip.
-    pub fn record_round_trip(&mut self, round_trip: Duration) {
+    pub(super) fn record_round_trip(&mut self, round_trip: Duration) {
         self.round_trip.record_round_trip(round_trip);
     }
 
     /// Updates the moving average of the response times. If `elapsed` exceeds the average, the average jumps to
     /// `elapsed`. Otherwise the average falls gradually.
-    pub fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
+    pub(super) fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
         self.peak_response_time = if elapsed > self.peak_response_time {
             elapsed
         } else {
@@ -215,7 +220,7 @@ impl Peer {
 
     /// Returns the moving average of the response times. The result decays toward zero while no responses arrive, so
     /// that a peer that was once slow is eventually tried again.
-    pub fn decayed_response_time(&self, now: Instant) -> Duration {
+    pub(super) fn decayed_response_time(&self, now: Instant) -> Duration {
         let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
         self.peak_response_time.mul_f64(decay_factor(age))
     }

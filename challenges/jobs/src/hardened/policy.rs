@@ -11,11 +11,11 @@ use crate::hardened::message::{Capacity, JobId, Mode};
 
 /// A job is timed to reach its worker this long before the worker has a free slot. Timers are accurate only to 1 ms,
 /// and it is better for a job to wait briefly than for a slot to sit idle.
-pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
+pub(super) const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 
 /// A job that is not yet assigned to a worker.
 #[derive(Clone, Debug)]
-pub struct Job {
+pub(crate) struct Job {
     /// The job's ID.
     pub id: JobId,
     /// The job's size, in units of work.
@@ -29,7 +29,7 @@ pub struct Job {
 /// This node's view of a worker that is eligible for jobs. To be eligible, a worker must have reported its capacity,
 /// and must not be suspected of having crashed.
 #[derive(Clone, Debug)]
-pub struct Candidate {
+pub(crate) struct Candidate {
     /// The worker's index in the list of nodes.
     pub position: usize,
     /// The worker's slot count and speed.
@@ -50,12 +50,12 @@ pub struct Candidate {
 
 impl Candidate {
     /// Returns the time that the worker needs for a job of this size.
-    pub fn service_time(&self, units: u64) -> Duration {
+    pub(super) fn service_time(&self, units: u64) -> Duration {
         self.capacity.service_time(units)
     }
 
     /// Returns the earliest start time of a job sent at `now`.
-    pub fn earliest_start(&self, now: Instant) -> Instant {
+    pub(super) fn earliest_start(&self, now: Instant) -> Instant {
         let arrival = now + self.one_way;
         self.free_at
             .first()
@@ -63,12 +63,12 @@ impl Candidate {
     }
 
     /// Reserves the earliest free slot for a job sent at `now`.
-    pub fn reserve_slot(&mut self, now: Instant, units: u64) {
+    pub(super) fn reserve_slot(&mut self, now: Instant, units: u64) {
         self.occupy(self.earliest_start(now) + self.service_time(units));
     }
 
     /// Marks the earliest free slot as busy until `end`.
-    pub fn occupy(&mut self, end: Instant) {
+    pub(super) fn occupy(&mut self, end: Instant) {
         if let Some(first) = self.free_at.first_mut() {
             *first = end;
         }
@@ -76,7 +76,7 @@ impl Candidate {
     }
 
     /// Records a job sent at `now`: reserves a slot and increments the job counts.
-    pub fn assign(&mut self, now: Instant, units: u64) {
+    pub(super) fn assign(&mut self, now: Instant, units: u64) {
         self.reserve_slot(now, units);
         self.outstanding += 1;
         self.jobs += 1;
@@ -84,7 +84,7 @@ impl Candidate {
 }
 
 /// A node's view of the cluster at the moment of a decision.
-pub struct Situation<'a> {
+pub(crate) struct Situation<'a> {
     /// The current time.
     pub now: Instant,
     /// The position of this node, which is its index in the list of nodes.
@@ -99,7 +99,7 @@ pub struct Situation<'a> {
 
 impl Situation<'_> {
     /// Chooses the worker with the lowest key, breaking ties at random.
-    pub fn choose_min_by_key<K: Ord>(
+    pub(super) fn choose_min_by_key<K: Ord>(
         &self,
         rng: &mut Random<'_>,
         key: impl Fn(&Candidate) -> K,
@@ -114,7 +114,7 @@ impl Situation<'_> {
 
 /// A decision on one job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Choice {
+pub(crate) enum Choice {
     /// Sends the job to the worker at this position.
     Run(usize),
     /// Plans to run the job later on the worker at this position, and reserves that worker's next free slot. Meanwhile,
@@ -127,7 +127,7 @@ pub enum Choice {
 }
 
 /// A strategy for assigning jobs to workers.
-pub trait Policy {
+pub(crate) trait Policy {
     /// Decides where a job runs. This method is called for each waiting job, in the order of the jobs'
     /// [deadlines](Self::due).
     fn place(&mut self, job: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice;

@@ -175,7 +175,7 @@ async fn call_peer(
 
 /// Probes the peers that may have crashed, and the peers that have not yet reported their capacity. This function is
 /// called only when a job arrives, so an idle cluster sends no probes.
-pub fn probe_peers(balancer: &Rc<Balancer>) {
+pub(super) fn probe_peers(balancer: &Rc<Balancer>) {
     let now = Instant::now();
     let start_probe_if_due = |peer: &mut Peer| {
         (peer.health.is_suspected() || !peer.has_reported_capacity())

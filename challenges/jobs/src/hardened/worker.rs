@@ -24,7 +24,7 @@ const MAX_TIMER_DELAY: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum JobStatus {
+pub(super) enum JobStatus {
     /// The job has run.
     Ran,
     /// The job is running or queued, and is expected to end at this time.
@@ -35,7 +35,7 @@ pub enum JobStatus {
 
 /// The reason for refusing a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub(super) enum Refusal {
     /// No slot is free.
     Busy,
     /// The sender has canceled this attempt.
@@ -44,7 +44,7 @@ pub enum Refusal {
 
 /// The part of a node that runs jobs. Each of its slots runs one job at a time.
 #[derive(Default)]
-pub struct Worker {
+pub(crate) struct Worker {
     capacity: Cell<Option<Capacity>>,
     state: RefCell<State>,
 }
@@ -76,17 +76,17 @@ struct QueuedJob {
 
 impl Worker {
     /// Returns the worker's capacity (its slot count and speed), or `None` if the test harness has not set it yet.
-    pub fn capacity(&self) -> Option<Capacity> {
+    pub(super) fn capacity(&self) -> Option<Capacity> {
         self.capacity.get()
     }
 
     /// Sets the capacity. Running jobs keep the speed at which they started.
-    pub fn set_capacity(&self, capacity: Capacity) {
+    pub(super) fn set_capacity(&self, capacity: Capacity) {
         self.capacity.set(Some(capacity));
     }
 
     /// Returns every job that has run, with its number of executions.
-    pub fn executed_jobs(&self) -> Vec<(JobId, u64)> {
+    pub(super) fn executed_jobs(&self) -> Vec<(JobId, u64)> {
         let state = self.state.borrow();
         state
             .run_counts
@@ -96,20 +96,20 @@ impl Worker {
     }
 
     /// Returns the number of running and queued jobs.
-    pub fn job_count(&self) -> usize {
+    pub(super) fn job_count(&self) -> usize {
         let state = self.state.borrow();
         state.running.len() + state.queue.len()
     }
 
     /// Returns the running jobs and the queued jobs, for display in the run visualizations.
-    pub fn running_and_queued(&self) -> (Vec<JobId>, Vec<JobId>) {
+    pub(super) fn running_and_queued(&self) -> (Vec<JobId>, Vec<JobId>) {
         let state = self.state.borrow();
         let queued = state.queue.iter().map(|queued| queued.job.clone());
         (state.running.keys().cloned().collect(), queued.collect())
     }
 
     /// Returns the time at which each slot will be free, in ascending order. The times account for queued jobs.
-    pub fn free_at(&self, now: Instant) -> Vec<Instant> {
+    pub(super) fn free_at(&self, now: Instant) -> Vec<Instant> {
         let Some(capacity) = self.capacity.get() else {
             return Vec::new();
         };
@@ -134,7 +134,7 @@ impl Worker {
     /// # Errors
     ///
     /// Returns an error if the attempt was canceled, or if `mode` requires a free slot and there is none.
-    pub fn accept_job(
+    pub(super) fn accept_job(
         &self,
         job: &JobId,
         units: u64,
@@ -171,7 +171,7 @@ impl Worker {
     }
 
     /// Returns whether this attempt has been canceled.
-    pub fn is_canceled(&self, job: &JobId, attempt: Attempt) -> bool {
+    pub(super) fn is_canceled(&self, job: &JobId, attempt: Attempt) -> bool {
         let state = self.state.borrow();
         state
             .canceled_attempts
@@ -181,7 +181,7 @@ impl Worker {
 
     /// Starts the next queued job if a slot is free. Returns the job and its end time. The caller must call
     /// [`finish_job`](Self::finish_job) at that time.
-    pub fn start_next_job(&self, now: Instant) -> Option<(JobId, Instant)> {
+    pub(super) fn start_next_job(&self, now: Instant) -> Option<(JobId, Instant)> {
         let capacity = self.capacity.get()?;
         let state = &mut *self.state.borrow_mut();
         if state.running.len() >= capacity.slots {
@@ -203,7 +203,7 @@ impl Worker {
     }
 
     /// Records that a job has run, and notifies its waiters.
-    pub fn finish_job(&self, job: &JobId) {
+    pub(super) fn finish_job(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         state.idle_since.extend(state.running.remove(job));
         *state.run_counts.entry(job.clone()).or_default() += 1;
@@ -214,7 +214,7 @@ impl Worker {
     }
 
     /// Returns the status of a job.
-    pub fn status(&self, job: &JobId) -> JobStatus {
+    pub(super) fn status(&self, job: &JobId) -> JobStatus {
         let state = self.state.borrow();
         if state.run_counts.contains_key(job) {
             return JobStatus::Ran;
@@ -232,7 +232,7 @@ impl Worker {
     }
 
     /// Removes a job from the queue. Does nothing if the job has already started.
-    pub fn withdraw(&self, job: &JobId) {
+    pub(super) fn withdraw(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         let is_queued = state.queue.iter().any(|queued| queued.job == *job);
         if is_queued {
@@ -242,7 +242,7 @@ impl Worker {
     }
 
     /// Cancels an attempt and all earlier attempts, so that none of them can start here.
-    pub fn cancel_attempt(&self, job: &JobId, attempt: Attempt) {
+    pub(super) fn cancel_attempt(&self, job: &JobId, attempt: Attempt) {
         let canceled = &mut self.state.borrow_mut().canceled_attempts;
         let latest = attempt.max(canceled.get(job).unwrap_or_default());
         canceled.insert(job, latest, Instant::now());

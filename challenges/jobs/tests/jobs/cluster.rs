@@ -11,15 +11,15 @@ use glomers::Context;
 use jobs::Strategy;
 
 /// The number of nodes in a cluster.
-pub const NODES: usize = 5;
+pub(crate) const NODES: usize = 5;
 
 /// The one-way latency between two nodes in a data center.
-pub const LATENCY: Duration = Duration::from_micros(500);
+pub(crate) const LATENCY: Duration = Duration::from_micros(500);
 
 /// The capacities and faults of a cluster. A node's capacity is its number of *slots*. Each slot runs one job at a
 /// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scenario {
+pub(crate) enum Scenario {
     /// Every node has two slots. There are no faults.
     Equal,
     /// Even-numbered nodes have one slot, and odd-numbered nodes have four. There are no faults.
@@ -37,7 +37,7 @@ pub enum Scenario {
 impl Scenario {
     /// Returns the value for `--capacities`: the nodes' slot counts, separated by commas. The list is repeated until
     /// every node has a count.
-    pub fn capacities(self) -> &'static str {
+    fn capacities(self) -> &'static str {
         match self {
             Scenario::Unequal => "1,4",
             _ => "2",
@@ -61,7 +61,7 @@ impl Scenario {
 }
 
 /// The strategies that run the hardened balancer, each with its own policy.
-pub const POLICIES: [Strategy; 7] = [
+pub(crate) const POLICIES: [Strategy; 7] = [
     Strategy::Random,
     Strategy::RoundRobin,
     Strategy::WeightedRoundRobin,
@@ -72,7 +72,7 @@ pub const POLICIES: [Strategy; 7] = [
 ];
 
 /// Returns a cluster whose nodes use `policy`. The scenario determines which faults are injected.
-pub fn cluster(seed: Seed, policy: Strategy, scenario: Scenario) -> Simulation {
+pub(crate) fn cluster(seed: Seed, policy: Strategy, scenario: Scenario) -> Simulation {
     let simulation = Simulation::new(seed)
         .nodes(NODES, move |cx: &Context| policy.node(cx))
         .latency(Latency::constant(LATENCY));
@@ -84,7 +84,7 @@ pub fn cluster(seed: Seed, policy: Strategy, scenario: Scenario) -> Simulation {
 
 /// Returns 20 s of client traffic. No faults occur in the last 4 s. `utilization` is the fraction of the cluster's
 /// capacity that the jobs need.
-pub fn load(scenario: Scenario, utilization: f64) -> Load {
+pub(crate) fn load(scenario: Scenario, utilization: f64) -> Load {
     Load::of(workload::Jobs)
         .option("load", utilization)
         .option("capacities", scenario.capacities())
@@ -93,7 +93,7 @@ pub fn load(scenario: Scenario, utilization: f64) -> Load {
 }
 
 /// Returns the verdict and the metrics of a run.
-pub fn analysis(run: &Run) -> &JobsAnalysis {
+pub(crate) fn analysis(run: &Run) -> &JobsAnalysis {
     let analysis = run.results().workload_as();
     analysis.expect("the run uses the `jobs` workload")
 }

@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use jobs::Strategy;
 
 /// Returns the swarm. Each run lasts 12 s, and the last 4 s are free of faults.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::Jobs)
         .nodes(1..=7)
         .clients_per_node(5..=40)
@@ -18,7 +18,7 @@ pub fn swarm() -> Swarm {
 
 /// Runs a policy with a random utilization and a random *skew*. The skew is the fraction of jobs that arrive at the
 /// first node.
-pub fn run(config: &Configuration, policy: Strategy) -> Run {
+pub(crate) fn run(config: &Configuration, policy: Strategy) -> Run {
     let mut rng = config.rng();
     let utilization = rng.random_range(0.1..0.8);
     let skew = rng.random_range(0.0..=1.0);

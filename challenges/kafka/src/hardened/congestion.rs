@@ -11,12 +11,12 @@ use tokio::time::Instant;
 /// The lowest congestion limit, in bytes. A link of 50 kB/s carries this and one more entry in about the lowest lag
 /// limit, so a higher value would cause takeovers on faster links. With a lower one, a burst would need more round trips
 /// to reach full speed.
-pub const MIN_LIMIT: usize = 16 * 1024;
+pub(super) const MIN_LIMIT: usize = 16 * 1024;
 
 /// The interval between probes. A restarted node must not send anything until it has received a message (see
 /// `Context::wait_for_cluster`), so a longer interval delays its return. A shorter one costs more messages during an
 /// outage.
-pub const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long data may take beyond two of the link's fastest round trips. If both directions are busy, an acknowledgement
 /// can wait twice as long, which must stay below the lowest lag limit of 600 ms. A shorter time would keep the limit
@@ -34,7 +34,7 @@ const STALL_DURATION: Duration = Duration::from_secs(1);
 
 /// The bytes in flight on one link, and their limit.
 #[derive(Debug)]
-pub struct Congestion {
+pub(crate) struct Congestion {
     limit: usize,
     sent_bytes: usize,
     acked_bytes: usize,
@@ -54,14 +54,14 @@ struct Stall {
 
 /// What was in flight just after a batch was sent. The batch's acknowledgement shows how long its delivery took.
 #[derive(Clone, Copy, Debug)]
-pub struct Flight {
+pub(super) struct Flight {
     sent_bytes: usize,
     acked_bytes: usize,
     delivering_since: Instant,
 }
 
 impl Congestion {
-    pub fn new(now: Instant) -> Self {
+    pub(super) fn new(now: Instant) -> Self {
         Self {
             limit: MIN_LIMIT,
             sent_bytes: 0,
@@ -73,17 +73,17 @@ impl Congestion {
     }
 
     /// Returns whether further data has to wait for an acknowledgement.
-    pub fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.sent_bytes - self.acked_bytes >= self.limit
     }
 
     /// Returns whether the link is full at the lowest limit, and so needs probes.
-    pub fn is_stalled(&self) -> bool {
+    pub(super) fn is_stalled(&self) -> bool {
         self.limit == MIN_LIMIT && self.is_full()
     }
 
     /// Counts data that is about to be sent.
-    pub fn add(&mut self, bytes: usize, now: Instant) {
+    pub(super) fn add(&mut self, bytes: usize, now: Instant) {
         if self.sent_bytes == self.acked_bytes {
             self.delivering_since = now;
         }
@@ -91,7 +91,7 @@ impl Congestion {
     }
 
     /// Returns what is in flight now.
-    pub fn flight(&self) -> Flight {
+    pub(super) fn flight(&self) -> Flight {
         Flight {
             sent_bytes: self.sent_bytes,
             acked_bytes: self.acked_bytes,
@@ -100,7 +100,7 @@ impl Congestion {
     }
 
     /// Sets the limit from the rate at which `flight` was delivered. Its last batch took `round_trip`.
-    pub fn on_ack(&mut self, flight: Flight, round_trip: Duration, now: Instant) {
+    pub(super) fn on_ack(&mut self, flight: Flight, round_trip: Duration, now: Instant) {
         self.min_round_trip = self.min_round_trip.min(round_trip);
         let allowed_time = MAX_QUEUE_DELAY + 2 * self.min_round_trip;
         let growth = allowed_time

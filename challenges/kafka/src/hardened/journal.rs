@@ -31,7 +31,7 @@ const ENTRY_OVERHEAD_BYTES: usize = 24;
 /// What a client has asked to store for a key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Payload {
+pub(crate) enum Payload {
     /// A message for the key's log, from `send`.
     Msg(Value),
     /// How far a consumer has processed the key's log, from `commit_offsets`.
@@ -67,7 +67,7 @@ impl Payload {
     }
 
     /// Returns roughly how many bytes this payload and its key take in a batch.
-    pub fn size_with(&self, key: &str) -> usize {
+    pub(super) fn size_with(&self, key: &str) -> usize {
         let payload_bytes = match self {
             Self::Msg(msg) => msg.to_string().len(),
             Self::Part(text) => text.len(),
@@ -80,7 +80,7 @@ impl Payload {
 /// An entry of a journal. `origin` and `number` identify the request that it came from.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "WireEntry", into = "WireEntry")]
-pub struct Entry {
+pub(crate) struct Entry {
     /// The key of the log that the entry belongs to.
     pub key: Rc<str>,
     pub payload: Payload,
@@ -112,7 +112,7 @@ impl From<Entry> for WireEntry {
 
 /// Describes a newly committed entry: which request it came from, and the result of that request.
 #[derive(Debug, PartialEq, Eq)]
-pub struct CommittedEntry {
+pub(super) struct CommittedEntry {
     /// The node and incarnation that received the request from the client.
     pub origin: Member,
     /// The sequence number of the request.
@@ -124,7 +124,7 @@ pub struct CommittedEntry {
 
 /// This node's replica of a shard's journal.
 #[derive(Debug, Default)]
-pub struct Journal {
+pub(crate) struct Journal {
     entries: Vec<Entry>,
     /// The number of committed entries. These entries never change.
     high_water_mark: usize,
@@ -138,49 +138,49 @@ pub struct Journal {
 
 impl Journal {
     /// Returns the number of entries, committed or not.
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.entries.len()
     }
 
     /// Returns the high-water mark, which is the number of committed entries.
-    pub fn high_water_mark(&self) -> usize {
+    pub(super) fn high_water_mark(&self) -> usize {
         self.high_water_mark
     }
 
     /// Returns the number of committed messages of `key`.
-    pub fn log_len(&self, key: &str) -> usize {
+    pub(super) fn log_len(&self, key: &str) -> usize {
         self.logs.get(key).map_or(0, Vec::len)
     }
 
     /// Returns the highest offset that a consumer has committed for `key`, ignoring the tail.
-    pub fn consumed(&self, key: &str) -> Option<u64> {
+    pub(super) fn consumed(&self, key: &str) -> Option<u64> {
         self.consumed.get(key).copied()
     }
 
     /// Returns the tail: the entries above the high-water mark.
-    pub fn tail(&self) -> &[Entry] {
+    pub(super) fn tail(&self) -> &[Entry] {
         &self.entries[self.high_water_mark..]
     }
 
     /// Returns the entry at `position`, which must be less than the length.
-    pub fn entry(&self, position: usize) -> &Entry {
+    pub(super) fn entry(&self, position: usize) -> &Entry {
         &self.entries[position]
     }
 
     /// Returns the entries whose positions are in `range`.
-    pub fn entries(&self, range: Range<usize>) -> &[Entry] {
+    pub(super) fn entries(&self, range: Range<usize>) -> &[Entry] {
         &self.entries[range]
     }
 
     /// Returns the number of the latest request from `origin`, if there is one.
-    pub fn latest_request(&self, origin: Member) -> Option<u64> {
+    pub(super) fn latest_request(&self, origin: Member) -> Option<u64> {
         let (incarnation, number) = *self.latest_requests.get(&origin.node)?;
         (incarnation == origin.incarnation).then_some(number)
     }
 
     /// Appends an entry only if its sequence number is the next one expected from its origin. This check keeps a
     /// retried request from being stored twice. Returns whether the entry was appended.
-    pub fn append_next(&mut self, entry: Entry) -> bool {
+    pub(super) fn append_next(&mut self, entry: Entry) -> bool {
         let Member { node, incarnation } = entry.origin;
         let next_number = match self.latest_requests.get(&node) {
             Some(&(latest_incarnation, number)) if latest_incarnation == incarnation => number + 1,
@@ -196,7 +196,7 @@ impl Journal {
 
     /// Stores a leader's entry at `position`, which must not exceed the length. If another request is at that position,
     /// removes it and all later entries first.
-    pub fn store(&mut self, position: usize, entry: Entry) {
+    pub(super) fn store(&mut self, position: usize, entry: Entry) {
         let is_stored = self
             .entries
             .get(position)
@@ -219,7 +219,7 @@ impl Journal {
     /// # Panics
     ///
     /// Panics if that would remove a committed entry.
-    pub fn truncate(&mut self, len: usize) {
+    pub(super) fn truncate(&mut self, len: usize) {
         assert!(
             len >= self.high_water_mark,
             "committed entries never change"
@@ -236,7 +236,7 @@ impl Journal {
     }
 
     /// Commits the first `count` entries, or all entries if there are fewer. Returns the newly committed entries.
-    pub fn commit_up_to(&mut self, count: usize) -> Vec<CommittedEntry> {
+    pub(super) fn commit_up_to(&mut self, count: usize) -> Vec<CommittedEntry> {
         let count = count.clamp(self.high_water_mark, self.entries.len());
         let range = self.high_water_mark..count;
         self.high_water_mark = count;
@@ -266,7 +266,7 @@ impl Journal {
     }
 
     /// Returns the committed message of `key` at `offset`, if there is one.
-    pub fn read(&self, key: &str, offset: u64) -> Option<Cow<'_, Value>> {
+    pub(super) fn read(&self, key: &str, offset: u64) -> Option<Cow<'_, Value>> {
         let position = *self.logs.get(key)?.get(usize::try_from(offset).ok()?)?;
         Some(match &self.entries[position].payload {
             Payload::Msg(msg) => Cow::Borrowed(msg),

@@ -16,7 +16,7 @@ use crate::hardened::placement;
 /// Nodes lose their memory when they are killed. Stored data therefore belongs to an incarnation, not to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u64)", into = "(usize, u64)")]
-pub struct Member {
+pub(crate) struct Member {
     /// The node's index in the list of all nodes.
     pub node: usize,
     /// The incarnation number, starting at 1.
@@ -37,7 +37,7 @@ impl From<Member> for (usize, u64) {
 
 /// The leadership record of a shard. Each in-sync member stores every committed entry of the shard's journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Leadership {
+pub(crate) struct Leadership {
     /// Incremented on every change to the record.
     pub version: u64,
     /// Incremented whenever the leader changes. Within an epoch, the leader's journal is append-only.
@@ -51,7 +51,7 @@ pub struct Leadership {
 impl Leadership {
     /// Returns the initial record of a shard. Node *n* leads shard *n*, and every node is in its first incarnation.
     /// `replicas` is the number of replicas per shard.
-    pub fn initial(shard: usize, node_count: usize, replicas: usize) -> Self {
+    pub(super) fn initial(shard: usize, node_count: usize, replicas: usize) -> Self {
         let first_incarnation = |node| Member {
             node,
             incarnation: 1,
@@ -67,7 +67,7 @@ impl Leadership {
     }
 
     /// Returns the next version of this record, with a different set of in-sync replicas.
-    pub fn with_in_sync(&self, in_sync: Vec<Member>) -> Self {
+    pub(super) fn with_in_sync(&self, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
             in_sync,
@@ -77,7 +77,7 @@ impl Leadership {
 
     /// Returns the next version of this record, which starts a new epoch under `leader`. The new leader must be an
     /// in-sync replica.
-    pub fn with_new_leader(&self, leader: Member, in_sync: Vec<Member>) -> Self {
+    pub(super) fn with_new_leader(&self, leader: Member, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
             epoch: self.epoch + 1,
@@ -87,14 +87,14 @@ impl Leadership {
     }
 
     /// Returns whether a member is in sync. Such a member stores every committed entry.
-    pub fn is_in_sync(&self, member: Member) -> bool {
+    pub(super) fn is_in_sync(&self, member: Member) -> bool {
         self.in_sync.contains(&member)
     }
 }
 
 /// A proposed change to a leadership record. [`propose`] submits it to lin-kv.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposal {
+pub(super) struct Proposal {
     /// The index of the shard.
     pub shard: usize,
     /// The record that the proposer believes to be current.
@@ -118,7 +118,7 @@ struct IncarnationCounter {
 /// # Errors
 ///
 /// Returns an error if lin-kv reports a non-transient error. The counter in lin-kv may have been incremented anyway.
-pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
+pub(super) async fn begin_incarnation(cx: &Context) -> Result<u64> {
     let key = format!("kafka/incarnations/{}", cx.id());
     let token = cx.rng().random();
     cx.retry_patiently(Backoff::default(), async |cx| {
@@ -149,7 +149,7 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
 ///
 /// Returns an error if lin-kv reports a non-transient error. The change may have been made by an earlier attempt, or
 /// may still be made.
-pub async fn propose(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
+pub(super) async fn propose(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let Proposal { shard, from, to } = proposal;
     let key = format!("kafka/leadership/{shard}");
     cx.retry_patiently(Backoff::default(), async |cx| {

@@ -12,7 +12,7 @@ use crate::hardened::congestion::{Congestion, Flight, PROBE_INTERVAL};
 
 /// How long data may be held back for batching if no client is waiting for it. This delay bounds the staleness of polls
 /// on other nodes.
-pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
+pub(super) const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
@@ -51,7 +51,7 @@ struct SentMessage {
 
 /// This node's end of the connection to one peer.
 #[derive(Debug)]
-pub struct Link {
+pub(super) struct Link {
     /// The peer's incarnation number, which increases on every restart. It is 0 before the peer's first message.
     pub incarnation: u64,
     /// The highest message number that this node has received from the peer.
@@ -85,7 +85,7 @@ pub struct Link {
 
 impl Link {
     /// Creates a link whose first message is due immediately.
-    pub fn new(now: Instant) -> Self {
+    pub(super) fn new(now: Instant) -> Self {
         Self {
             incarnation: 0,
             highest_received: 0,
@@ -109,7 +109,7 @@ impl Link {
 
     /// Resets the link after the peer has restarted and lost its state. `incarnation` is the peer's new incarnation
     /// number.
-    pub fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
+    pub(super) fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
         *self = Self {
             incarnation,
             latest_number: self.latest_number,
@@ -119,7 +119,7 @@ impl Link {
     }
 
     /// Schedules a message to be sent no later than `deadline`.
-    pub fn schedule_send_by(&mut self, deadline: Instant) {
+    pub(super) fn schedule_send_by(&mut self, deadline: Instant) {
         self.send_at = Some(
             self.send_at
                 .map_or(deadline, |scheduled_at| scheduled_at.min(deadline)),
@@ -127,13 +127,13 @@ impl Link {
     }
 
     /// Schedules this node's leadership record for a shard to be sent no later than `deadline`.
-    pub fn schedule_record(&mut self, shard_index: usize, deadline: Instant) {
+    pub(super) fn schedule_record(&mut self, shard_index: usize, deadline: Instant) {
         self.leaderships_to_send.insert(shard_index);
         self.schedule_send_by(deadline);
     }
 
     /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_deadline`.
-    pub fn schedule_request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
+    pub(super) fn schedule_request_by(&mut self, send_at: Instant, reply_deadline: Instant) {
         self.schedule_send_by(send_at);
         self.reply_deadline = Some(
             self.reply_deadline
@@ -146,7 +146,7 @@ impl Link {
     ///
     /// If the link has carried no recent requests, there is probably nothing to batch, so the request is sent
     /// immediately.
-    pub fn request_within(&mut self, budget: Duration, now: Instant) {
+    pub(super) fn request_within(&mut self, budget: Duration, now: Instant) {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
         if is_busy {
@@ -157,14 +157,14 @@ impl Link {
     }
 
     /// Schedules the reply to a request from the peer. The reply is sent within `budget`.
-    pub fn reply_within(&mut self, budget: Duration, now: Instant) {
+    pub(super) fn reply_within(&mut self, budget: Duration, now: Instant) {
         self.last_request_at = Some(now);
         self.schedule_send_by(now + budget);
     }
 
     /// Records an incoming message. `number` is the message's own number, which is present only if the peer requests an
     /// acknowledgement. The message acknowledges this node's messages up to `acked_number`.
-    pub fn on_message(&mut self, number: Option<u64>, acked_number: u64, now: Instant) {
+    pub(super) fn on_message(&mut self, number: Option<u64>, acked_number: u64, now: Instant) {
         if let Some(number) = number {
             self.highest_received = self.highest_received.max(number);
             self.owes_ack = true;
@@ -196,7 +196,7 @@ impl Link {
     }
 
     /// Probes the peer if an acknowledgement that was expected at `expected_at` is overdue.
-    pub fn probe_if_overdue(&mut self, expected_at: Instant, now: Instant) {
+    pub(super) fn probe_if_overdue(&mut self, expected_at: Instant, now: Instant) {
         let has_just_asked = self
             .unacked_messages
             .back()
@@ -208,17 +208,17 @@ impl Link {
     }
 
     /// Returns whether the link has been idle for so long that it needs a heartbeat.
-    pub fn heartbeat_is_due(&self, now: Instant) -> bool {
+    pub(super) fn heartbeat_is_due(&self, now: Instant) -> bool {
         self.heartbeat_at <= now
     }
 
     /// Returns whether a message from the peer still needs an acknowledgement.
-    pub fn owes_ack(&self) -> bool {
+    pub(super) fn owes_ack(&self) -> bool {
         self.owes_ack
     }
 
     /// Assigns the next number to an outgoing message that requests an acknowledgement, and records its send time.
-    pub fn assign_message_number(&mut self, now: Instant) -> u64 {
+    pub(super) fn assign_message_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
         self.heartbeat_at = now + HEARTBEAT_INTERVAL;
         if self.unacked_messages.len() == MAX_UNACKED_MESSAGES {
@@ -234,7 +234,7 @@ impl Link {
     }
 
     /// Records an outgoing message. If a client is waiting for the peer's reply, returns the time left for that reply.
-    pub fn on_sent(&mut self, now: Instant) -> Option<Duration> {
+    pub(super) fn on_sent(&mut self, now: Instant) -> Option<Duration> {
         self.send_at = None;
         self.owes_ack = false;
         let reply_deadline = self.reply_deadline.take()?;
@@ -242,62 +242,62 @@ impl Link {
     }
 
     /// Cancels the scheduled message. Call this if there turns out to be nothing to send.
-    pub fn cancel_send(&mut self) {
+    pub(super) fn cancel_send(&mut self) {
         self.send_at = None;
         self.reply_deadline = None;
     }
 
     /// Returns whether the scheduled message must be sent now.
-    pub fn is_due(&self, now: Instant) -> bool {
+    pub(super) fn is_due(&self, now: Instant) -> bool {
         self.send_at.is_some_and(|at| at <= now)
     }
 
     /// Returns the deadline of this link's next timer.
-    pub fn wake_at(&self) -> Instant {
+    pub(super) fn wake_at(&self) -> Instant {
         self.send_at
             .map_or(self.heartbeat_at, |at| at.min(self.heartbeat_at))
     }
 
     /// Returns when the oldest unacknowledged message was sent.
-    pub fn waiting_since(&self) -> Option<Instant> {
+    pub(super) fn waiting_since(&self) -> Option<Instant> {
         self.unacked_messages.front().map(|message| message.sent_at)
     }
 
     /// Returns whether the peer's current incarnation has acknowledged any message.
-    pub fn has_answered(&self) -> bool {
+    pub(super) fn has_answered(&self) -> bool {
         self.acked_through.is_some()
     }
 
     /// Returns whether the peer has acknowledged a message that was sent after `time`.
-    pub fn has_acked_beyond(&self, time: Instant) -> bool {
+    pub(super) fn has_acked_beyond(&self, time: Instant) -> bool {
         self.acked_through > Some(time)
     }
 
     /// Returns whether the peer is taking much longer than usual to acknowledge a message.
-    pub fn is_suspected(&self, now: Instant) -> bool {
+    pub(super) fn is_suspected(&self, now: Instant) -> bool {
         self.waiting_since()
             .is_some_and(|since| now - since > SUSPECT_AFTER + 2 * self.round_trip)
     }
 
     /// Returns how long the peer takes to answer: the latest round trip, or the current wait if that is longer. A late
     /// acknowledgement therefore does not make a peer look healthy.
-    pub fn delay(&self, now: Instant) -> Duration {
+    pub(super) fn delay(&self, now: Instant) -> Duration {
         let wait = now - self.waiting_since().unwrap_or(now);
         wait.max(self.latest_round_trip)
     }
 
     /// Records that the peer lags.
-    pub fn note_lag(&mut self, now: Instant) {
+    pub(super) fn note_lag(&mut self, now: Instant) {
         self.lagged_at = Some(now);
     }
 
     /// Returns whether the peer's current incarnation has not lagged recently.
-    pub fn is_steady(&self, now: Instant) -> bool {
+    pub(super) fn is_steady(&self, now: Instant) -> bool {
         self.lagged_at.is_none_or(|at| now >= at + STEADY_AFTER)
     }
 
     /// Returns the moving average of the round-trip time.
-    pub fn round_trip(&self) -> Duration {
+    pub(super) fn round_trip(&self) -> Duration {
         self.round_trip
     }
 }

@@ -13,14 +13,14 @@ use glomers::stable_hash;
 /// # Panics
 ///
 /// Panics if there are no shards.
-pub fn shard_of(key: &str, shard_count: usize) -> usize {
+pub(super) fn shard_of(key: &str, shard_count: usize) -> usize {
     (0..shard_count)
         .max_by_key(|shard| hash(key, *shard))
         .expect("a cluster has nodes, so it has shards")
 }
 
 /// Returns the initial replicas of a shard. The first replica is the leader.
-pub fn replicas(
+pub(super) fn replicas(
     shard: usize,
     node_count: usize,
     replica_count: usize,
@@ -30,7 +30,7 @@ pub fn replicas(
 
 /// Returns all nodes, starting with the best candidate for storing `shard`. For shard *n*, the order is node *n*, node
 /// *n* + 1, and so on, wrapping around after the last node.
-pub fn preferred_nodes(shard: usize, node_count: usize) -> impl Iterator<Item = usize> {
+pub(super) fn preferred_nodes(shard: usize, node_count: usize) -> impl Iterator<Item = usize> {
     (0..node_count).map(move |distance| (shard + distance) % node_count)
 }
 

@@ -18,7 +18,7 @@ use crate::hardened::wire::ForwardedRequests;
 
 /// A request to append one entry to the journal. For a message, the result is its offset in the key's log.
 #[derive(Debug)]
-pub struct Request {
+pub(super) struct Request {
     /// The ID that `Requests::withdraw` uses to find this request.
     ticket: u64,
     /// The key that identifies the log.
@@ -30,7 +30,7 @@ pub struct Request {
 
 /// The unanswered requests for one shard, in order of arrival.
 #[derive(Debug, Default)]
-pub struct Requests {
+pub(super) struct Requests {
     last_ticket: u64,
     held: VecDeque<Request>,
     /// The requests in flight. Their sequence numbers are consecutive, and follow those of the answered requests.
@@ -42,7 +42,7 @@ pub struct Requests {
 
 impl Requests {
     /// Adds a held request. Returns a ticket for withdrawing the request, and a receiver for its result.
-    pub fn hold(&mut self, key: Rc<str>, payload: Payload) -> (u64, oneshot::Receiver<u64>) {
+    pub(super) fn hold(&mut self, key: Rc<str>, payload: Payload) -> (u64, oneshot::Receiver<u64>) {
         let (reply, offset_receiver) = oneshot::channel();
         self.last_ticket += 1;
         let ticket = self.last_ticket;
@@ -63,7 +63,7 @@ impl Requests {
     }
 
     /// Removes a request and its parts if it is still held, and returns whether it was removed.
-    pub fn withdraw(&mut self, ticket: u64) -> bool {
+    pub(super) fn withdraw(&mut self, ticket: u64) -> bool {
         let start = self.held.partition_point(|request| request.ticket < ticket);
         let end = self
             .held
@@ -73,31 +73,31 @@ impl Requests {
     }
 
     /// Returns whether all requests are answered.
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.held.is_empty() && self.in_flight.is_empty()
     }
 
     /// Returns whether any requests are held.
-    pub fn has_held_requests(&self) -> bool {
+    pub(super) fn has_held_requests(&self) -> bool {
         !self.held.is_empty()
     }
 
     /// Assigns sequence numbers to all held requests, which puts them in flight. Returns how many requests were in
     /// flight before.
-    pub fn release(&mut self) -> usize {
+    pub(super) fn release(&mut self) -> usize {
         let earlier_count = self.in_flight.len();
         self.in_flight.append(&mut self.held);
         earlier_count
     }
 
     /// Returns the requests in flight after the first `skipped`, each with its sequence number.
-    pub fn in_flight(&self, skipped: usize) -> impl Iterator<Item = (u64, &Request)> {
+    pub(super) fn in_flight(&self, skipped: usize) -> impl Iterator<Item = (u64, &Request)> {
         (self.first_sequence_number() + skipped as u64..).zip(self.in_flight.range(skipped..))
     }
 
     /// Returns the next requests for the current leader, and marks them as sent. Returns `None` if there are none, or
     /// if the window or the link is full.
-    pub fn take_unsent(
+    pub(super) fn take_unsent(
         &mut self,
         congestion: &mut Congestion,
         now: Instant,
@@ -124,7 +124,7 @@ impl Requests {
     }
 
     /// Marks all requests in flight as unsent, including the acknowledged ones. Call this when the leader changes.
-    pub fn rewind(&mut self) {
+    pub(super) fn rewind(&mut self) {
         self.window = Window::default();
         self.window.acknowledge(self.answered_count);
     }
@@ -135,7 +135,7 @@ impl Requests {
     ///
     /// Panics if the request is not the oldest one in flight. The leader commits this node's requests in order and
     /// without duplicates. Answering any other request would give a client the offset of the wrong message.
-    pub fn resolve(&mut self, sequence_number: u64, offset: u64) {
+    pub(super) fn resolve(&mut self, sequence_number: u64, offset: u64) {
         assert_eq!(
             sequence_number,
             self.first_sequence_number(),

@@ -13,17 +13,17 @@ const INTERVAL: Duration = Duration::from_millis(10);
 const BURST: u32 = 100;
 
 /// A token bucket that holds `BURST` tokens, and gains one per `INTERVAL`.
-pub struct Throttle {
+pub(super) struct Throttle {
     full_at: Instant,
 }
 
 impl Throttle {
-    pub fn new(now: Instant) -> Self {
+    pub(super) fn new(now: Instant) -> Self {
         Self { full_at: now }
     }
 
     /// Takes a token, and returns whether there was one.
-    pub fn take_token(&mut self, now: Instant) -> bool {
+    pub(super) fn take_token(&mut self, now: Instant) -> bool {
         let full_at = self.full_at.max(now) + INTERVAL;
         let has_token = full_at <= now + INTERVAL * BURST;
         if has_token {

@@ -9,15 +9,15 @@ use crate::hardened::congestion::Congestion;
 
 /// The maximum number of unacknowledged items. A node catches up by this many entries per round trip, so half as many
 /// would miss the 10,000 per second that `DESIGN.md` promises. Larger batches keep both nodes from other work for longer.
-pub const MAX_ITEMS: usize = 4000;
+pub(super) const MAX_ITEMS: usize = 4000;
 
 /// No further item is sent once the unacknowledged ones have this many bytes. That allows 5 MiB/s at a latency of
 /// 100 ms. A lower limit would make large messages time out sooner.
-pub const MAX_BYTES: usize = 1024 * 1024;
+pub(super) const MAX_BYTES: usize = 1024 * 1024;
 
 /// A sliding window. It limits the data in flight, and thereby the size of a batch and the cost of a retransmission.
 #[derive(Clone, Debug, Default)]
-pub struct Window {
+pub(crate) struct Window {
     acked: usize,
     /// The items that follow the acknowledged ones and have been sent.
     in_flight: VecDeque<SentItem>,
@@ -32,23 +32,23 @@ struct SentItem {
 
 impl Window {
     /// Returns the number of items that the peer has acknowledged.
-    pub fn acked(&self) -> usize {
+    pub(super) fn acked(&self) -> usize {
         self.acked
     }
 
     /// Returns the position of the next item to send.
-    pub fn next(&self) -> usize {
+    pub(super) fn next(&self) -> usize {
         self.acked + self.in_flight.len()
     }
 
     /// Returns whether the next item has to wait for an acknowledgement.
-    pub fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.in_flight.len() >= MAX_ITEMS || self.bytes_in_flight >= MAX_BYTES
     }
 
     /// Marks as many items before the position `end` as sent as the window and the link's `congestion` allow, and
     /// returns their positions. `size_at` returns the bytes of the item at a position.
-    pub fn fill(
+    pub(super) fn fill(
         &mut self,
         end: usize,
         size_at: impl Fn(usize) -> usize,
@@ -69,7 +69,7 @@ impl Window {
     }
 
     /// Records that the peer has the first `count` items.
-    pub fn acknowledge(&mut self, count: usize) {
+    pub(super) fn acknowledge(&mut self, count: usize) {
         let newly_acked = count.saturating_sub(self.acked).min(self.in_flight.len());
         for item in self.in_flight.drain(..newly_acked) {
             self.bytes_in_flight -= item.bytes;
@@ -78,12 +78,12 @@ impl Window {
     }
 
     /// Returns when the oldest unacknowledged item was sent.
-    pub fn waiting_since(&self) -> Option<Instant> {
+    pub(super) fn waiting_since(&self) -> Option<Instant> {
         self.in_flight.front().map(|item| item.sent_at)
     }
 
     /// Marks all unacknowledged items as unsent.
-    pub fn rewind(&mut self) {
+    pub(super) fn rewind(&mut self) {
         self.in_flight.clear();
         self.bytes_in_flight = 0;
     }

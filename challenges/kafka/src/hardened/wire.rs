@@ -14,49 +14,49 @@ use crate::hardened::journal::{Entry, Payload};
 use crate::hardened::leadership::Leadership;
 
 /// Values paired with their shard numbers.
-pub type ByShard<T> = Vec<(usize, T)>;
+pub(super) type ByShard<T> = Vec<(usize, T)>;
 
 /// One message between two nodes. It carries all the data that the sender has queued for the receiver.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Batch {
     /// The sender's incarnation number, which increases on every restart.
-    pub incarnation: u64,
+    pub(super) incarnation: u64,
     /// The receiver's incarnation number, or 0 if the sender does not know it. The receiver ignores a message that is
     /// addressed to one of its earlier incarnations.
-    pub to_incarnation: u64,
+    pub(super) to_incarnation: u64,
     /// The sequence number of this message. The receiver must acknowledge every numbered message. A message that
     /// contains only acknowledgements has no number.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub number: Option<u64>,
+    pub(super) number: Option<u64>,
     /// A cumulative acknowledgement: the highest message number that the sender has received on this link.
-    pub received: u64,
+    pub(super) received: u64,
     /// How soon the receiver should reply, in microseconds. It is set only if a client is waiting for the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub reply_within_us: Option<u64>,
+    pub(super) reply_within_us: Option<u64>,
     /// How long a quorum takes to answer the sender, in milliseconds. It is omitted if it is below every lag limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quorum_delay_ms: Option<u64>,
     /// Leadership records that the receiver might not have yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub leaderships: ByShard<Leadership>,
+    pub(super) leaderships: ByShard<Leadership>,
     /// Journal entries from the shards that the sender leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub appended: ByShard<AppendEntries>,
+    pub(super) appended: ByShard<AppendEntries>,
     /// Acknowledgements for shards that the receiver leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub acks: ByShard<Ack>,
+    pub(super) acks: ByShard<Ack>,
     /// Forwarded client requests. The receiver is the leader of their shards.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub forwarded: ByShard<ForwardedRequests>,
+    pub(super) forwarded: ByShard<ForwardedRequests>,
     /// A short label for this message. Eddy, the test harness, shows the label in its visualizations.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
-    pub word: Option<String>,
+    pub(super) word: Option<String>,
 }
 
 impl Batch {
     /// Returns a short label for the most important part of the message.
-    pub fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let mut appends = self.appended.iter().map(|(_, append)| append);
         if let Some(append) = appends.find(|append| !append.entries.is_empty()) {
             return match append.entries.len() {
@@ -80,7 +80,7 @@ impl Batch {
 
 /// Journal entries that a leader sends to a follower, along with its high-water mark.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct AppendEntries {
+pub(crate) struct AppendEntries {
     /// The version of the sender's leadership record.
     pub version: u64,
     /// The epoch of that record.
@@ -118,14 +118,14 @@ pub(crate) struct Prefix {
 impl AppendEntries {
     /// Returns the journal position just past the last entry. The leader's journal was at least this long when the
     /// message was sent.
-    pub fn end_position(&self) -> usize {
+    pub(super) fn end_position(&self) -> usize {
         self.from + self.entries.len()
     }
 }
 
 /// A follower's acknowledgement to its leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Ack {
+pub(crate) struct Ack {
     /// The version of the follower's leadership record.
     pub version: u64,
     /// The epoch of the acknowledged journal.
@@ -138,7 +138,7 @@ pub struct Ack {
 
 /// Client requests that a node forwards to the shard's leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct ForwardedRequests {
+pub(super) struct ForwardedRequests {
     /// The sequence number of the first request. The remaining requests are numbered consecutively.
     pub first: u64,
     /// The clients' requests. Each consists of a key and what to store for it.

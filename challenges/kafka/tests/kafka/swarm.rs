@@ -10,7 +10,7 @@ use kafka::{Kafka, Settings};
 /// tolerates only the crash of a minority. Instead, [`run`] kills exactly one node.
 ///
 /// Each run lasts 20 s, and the last 6 s are free of faults.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .clients_per_node(2..=3)
@@ -21,7 +21,7 @@ pub fn swarm() -> Swarm {
 }
 
 /// Runs the solution in the given configuration. One node is killed at a random time, and restarts a second later.
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     let settings = Settings::default();
     let kill_at = ms(config.rng().random_range(0..12_000));
     config

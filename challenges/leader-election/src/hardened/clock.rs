@@ -22,13 +22,13 @@ impl Clock {
     }
 
     /// Returns the time since the clock started, as this clock measures it.
-    pub fn now(&self) -> Duration {
+    pub(super) fn now(&self) -> Duration {
         self.start.elapsed().mul_f64(self.rate)
     }
 
     /// Sleeps until this clock reaches `deadline`, but for at most one hour. A caller with a later deadline must sleep
     /// again.
-    pub async fn sleep_until(&self, deadline: Duration) {
+    pub(super) async fn sleep_until(&self, deadline: Duration) {
         let deadline = deadline.min(self.now() + Duration::from_secs(3600));
         // Add 1 µs to make up for rounding, so that the clock has reached `deadline` when the sleep ends.
         let real_time = deadline.div_f64(self.rate) + Duration::from_micros(1);

@@ -6,23 +6,23 @@ use serde::{Deserialize, Serialize};
 
 /// A number that identifies a period of leadership. Each term should have at most one leader, and a new leader should
 /// have a higher term than all earlier leaders.
-pub type Term = u64;
+pub(crate) type Term = u64;
 
 /// The wire format of a packet. If `admission` is `None`, the JSON is the same as for the bare packet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The packet.
     #[serde(flatten)]
-    pub packet: Packet,
+    pub(super) packet: Packet,
     /// Piggybacked data for the [`Admission`](raft::Admission) protocol. A node with an empty disk may have forgotten
     /// an earlier vote, so the protocol decides when such a node can safely vote again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub admission: Option<Note>,
+    pub(super) admission: Option<Note>,
 }
 
 /// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Packet {
+pub(super) struct Packet {
     /// The sender's current term. The exceptions are `PreVote` and `PreVoteGranted`, which carry the term that the
     /// candidate proposes.
     pub term: Term,
@@ -33,7 +33,7 @@ pub struct Packet {
 /// A request or reply that is used to elect a leader or to renew its lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Message {
+pub(super) enum Message {
     /// Asks whether the receiver would vote for the sender in the packet's term. A pre-vote does not start that term.
     PreVote,
     /// Replies to `PreVote`: the sender would vote for the receiver.

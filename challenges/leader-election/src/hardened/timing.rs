@@ -6,7 +6,7 @@ use std::time::Duration;
 ///
 /// Ordinary quartz clocks differ by at most 0.02%, and ntpd adjusts a clock's rate by at most 0.05%. However, chrony
 /// may adjust the rate by 8.3%, which exceeds the limit, so its `maxslewrate` setting must be lowered.
-pub const CLOCK_RATE_ERROR: f64 = 0.01;
+pub(super) const CLOCK_RATE_ERROR: f64 = 0.01;
 
 /// The protocol's timeouts and intervals.
 #[derive(Clone, Debug)]

@@ -2,6 +2,7 @@
 
 // `Strategy::node` hides a node's type, but `ObservedNode` has to look at its replies.
 #[path = "../../src/programs/mod.rs"]
+#[allow(unreachable_pub, reason = "each step is also a complete program")]
 mod programs;
 
 use std::cell::Cell;
@@ -20,17 +21,17 @@ use raft::Disks;
 use serde_json::json;
 
 use self::programs::{step1_first_live, step2_bully, step3_majority};
-pub use leader_election::Strategy;
+pub(crate) use leader_election::Strategy;
 
 /// The one-way network latency.
-pub const LATENCY: Duration = ms(10);
+pub(crate) const LATENCY: Duration = ms(10);
 
 /// How long a disk takes to make a write durable.
-pub const DISK_SYNC_LATENCY: Duration = ms(2);
+const DISK_SYNC_LATENCY: Duration = ms(2);
 
 /// The index of the node that most recently claimed to be the leader. All nodes and faults of a test share this value.
 #[derive(Clone, Default)]
-pub struct LatestClaim(Rc<Cell<Option<usize>>>);
+pub(crate) struct LatestClaim(Rc<Cell<Option<usize>>>);
 
 impl LatestClaim {
     fn observe(&self, node: impl Node) -> AnyNode {
@@ -62,7 +63,7 @@ impl<N: Node> Node for ObservedNode<N> {
     }
 }
 
-pub fn node_index(cx: &Context) -> usize {
+pub(crate) fn node_index(cx: &Context) -> usize {
     cx.nodes()
         .iter()
         .position(|node| **node == *cx.id())
@@ -71,7 +72,7 @@ pub fn node_index(cx: &Context) -> usize {
 
 /// Options for a cluster that runs the lease strategy.
 #[derive(Clone)]
-pub struct LeaseOptions {
+pub(crate) struct LeaseOptions {
     pub timing: Timing,
     pub disks: Disks,
     /// The speed of each node's monotonic clock relative to simulated time, by node index. The default is 1.
@@ -89,7 +90,7 @@ impl Default for LeaseOptions {
 }
 
 /// Returns a function that creates each node of a cluster. The one-file solution has its own in `simple.rs`.
-pub fn node_factory(
+pub(crate) fn node_factory(
     strategy: Strategy,
     options: LeaseOptions,
     claim: &LatestClaim,
@@ -112,7 +113,11 @@ pub fn node_factory(
 }
 
 /// Creates a cluster of `node_count` nodes with a network latency of [`LATENCY`].
-pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation, LatestClaim) {
+pub(crate) fn cluster(
+    seed: Seed,
+    strategy: Strategy,
+    node_count: usize,
+) -> (Simulation, LatestClaim) {
     let claim = LatestClaim::default();
     let make_node = node_factory(strategy, LeaseOptions::default(), &claim);
     let simulation = Simulation::new(seed)
@@ -122,7 +127,7 @@ pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation
 }
 
 /// Returns a client load of 20 requests per second per node. The load lasts 20 s, and the last 5 s have no faults.
-pub fn load(node_count: usize) -> Load {
+pub(crate) fn load(node_count: usize) -> Load {
     Load::of(workload::LeaderElection)
         .rate(20.0 * node_count as f64)
         .time_limit(secs(20))
@@ -130,19 +135,19 @@ pub fn load(node_count: usize) -> Load {
 }
 
 /// Returns the checker's analysis of a run.
-pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
+pub(crate) fn analysis(run: &Run) -> &LeaderElectionAnalysis {
     let analysis = run.results().workload_as();
     analysis.expect("the workload is leader-election")
 }
 
 /// Returns the rate of messages between nodes, in messages per second per node.
-pub fn messages_per_node_per_second(run: &Run, node_count: usize) -> f64 {
+pub(crate) fn messages_per_node_per_second(run: &Run, node_count: usize) -> f64 {
     run.journal().servers.sent as f64 / node_count as f64 / run.virtual_time().as_secs_f64()
 }
 
 /// What a `LeaderNemesis` does to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LeaderFault {
+pub(crate) enum LeaderFault {
     Kill,
     Pause,
     /// Partitions the leader from all other nodes, in both directions.
@@ -150,7 +155,7 @@ pub enum LeaderFault {
 }
 
 /// Injects a fault into the node that most recently claimed to be the leader.
-pub struct LeaderNemesis {
+pub(crate) struct LeaderNemesis {
     fault: LeaderFault,
     claim: LatestClaim,
     /// The index of the affected node, while the fault is active.
@@ -159,7 +164,7 @@ pub struct LeaderNemesis {
 }
 
 impl LeaderNemesis {
-    pub fn new(fault: LeaderFault, claim: &LatestClaim) -> Self {
+    pub(crate) fn new(fault: LeaderFault, claim: &LatestClaim) -> Self {
         Self {
             fault,
             claim: claim.clone(),

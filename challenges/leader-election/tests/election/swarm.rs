@@ -10,7 +10,7 @@ use crate::cluster::{Strategy, analysis, node_index};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::LeaderElection)
         .nodes(1..=7)
         .latency_up_to(ms(20))
@@ -20,7 +20,7 @@ pub fn swarm() -> Swarm {
 
 /// Runs one generated configuration. A node that crashes loses its unsynced disk writes. The nodes' clock rates differ
 /// by up to 1%.
-pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+pub(crate) fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 

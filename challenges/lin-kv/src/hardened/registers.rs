@@ -66,16 +66,8 @@ impl StateMachine for Registers {
 }
 
 impl Registers {
-    /// Returns a short label for each register, such as `x=1`.
-    pub fn labels(&self) -> Vec<String> {
-        self.0
-            .iter()
-            .map(|(key, value)| format!("{key}={value}"))
-            .collect()
-    }
-
     /// Returns the value of a key.
-    pub fn read(&self, key: &ExactJson) -> Result<ExactJson, Refusal> {
+    pub(super) fn read(&self, key: &ExactJson) -> Result<ExactJson, Refusal> {
         self.0.get(key.as_str()).cloned().ok_or(Refusal::NoSuchKey)
     }
 }

@@ -18,28 +18,28 @@ use lin_kv::{LinKv, REQUEST_TIMEOUT};
 use raft::{Disks, Options};
 
 /// The one-way latency of a message.
-pub const LATENCY: Duration = ms(10);
+pub(crate) const LATENCY: Duration = ms(10);
 
 /// Duration of a disk sync.
-pub const SYNC_TIME: Duration = ms(2);
+pub(crate) const SYNC_TIME: Duration = ms(2);
 
 /// Time without faults at the end of a run.
-pub const FAULT_FREE_TAIL: Duration = secs(6);
+pub(crate) const FAULT_FREE_TAIL: Duration = secs(6);
 
 /// The maximum time that the cluster may take to recover after the last fault. This is enough for one election timeout,
 /// a second timeout in case of a split vote, and the election's round trips.
-pub const MAX_RECOVERY_TIME: Duration = secs(2);
+pub(crate) const MAX_RECOVERY_TIME: Duration = secs(2);
 
 /// Duration of a run.
-pub const TIME_LIMIT: Duration = secs(20);
+pub(crate) const TIME_LIMIT: Duration = secs(20);
 
 /// Returns the Raft options that the `lin-kv` binary uses by default.
-pub fn options() -> Options {
+pub(crate) fn options() -> Options {
     Options::with_request_timeout(REQUEST_TIMEOUT)
 }
 
 /// Returns a node factory. The nodes' disks survive restarts.
-pub fn node_factory(
+pub(crate) fn node_factory(
     disks: &Disks,
     options: Options,
 ) -> impl Fn(&Context) -> Result<LinKv> + Clone + use<> {
@@ -51,7 +51,7 @@ pub fn node_factory(
 }
 
 /// Returns a simulation of `node_count` nodes with the given disks and a latency of [`LATENCY`].
-pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
+pub(crate) fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, node_factory(disks, options()))
         .latency(Latency::constant(LATENCY))
@@ -59,7 +59,7 @@ pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
 
 /// Returns a load of 100 operations per second with 10 clients per node, and a fault-free period at the end. This is
 /// the highest load in any published benchmark of Maelstrom's lin-kv workload.
-pub fn load(node_count: usize) -> Load {
+pub(crate) fn load(node_count: usize) -> Load {
     Load::of(workload::LinKv)
         .rate(100.0)
         .concurrency(10 * node_count)
@@ -68,7 +68,7 @@ pub fn load(node_count: usize) -> Load {
 }
 
 /// Runs `node_count` nodes under faults and asserts that the run is valid and the cluster recovers.
-pub fn run_with_faults(seed: Seed, node_count: usize, faults: Vec<Schedule>) -> Run {
+pub(crate) fn run_with_faults(seed: Seed, node_count: usize, faults: Vec<Schedule>) -> Run {
     let disks = Disks::new(SYNC_TIME);
     let simulation = faults
         .into_iter()
@@ -80,7 +80,7 @@ pub fn run_with_faults(seed: Seed, node_count: usize, faults: Vec<Schedule>) -> 
 
 /// Asserts that the run is valid and that the cluster recovered. Once the faults have ended and `MAX_RECOVERY_TIME` has
 /// passed, every new operation must be answered.
-pub fn assert_recovered(run: &Run) {
+pub(crate) fn assert_recovered(run: &Run) {
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
     let recovered_at = TIME_LIMIT - FAULT_FREE_TAIL + MAX_RECOVERY_TIME;
@@ -100,7 +100,7 @@ pub fn assert_recovered(run: &Run) {
 }
 
 /// Returns the invocation and completion of each client operation.
-pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
+pub(crate) fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     run.history()
         .pairs()
         .filter(|(invocation, _)| invocation.is_client())
@@ -108,7 +108,7 @@ pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 }
 
 /// Returns whether an operation succeeded, or was rejected because of a missing key or a failed precondition.
-pub fn is_answered(completion: &Operation) -> bool {
+pub(crate) fn is_answered(completion: &Operation) -> bool {
     let is_rejection = |error: &eddy_harness::edn::Value| {
         let error = error.to_string();
         error.contains(":key-does-not-exist") || error.contains(":precondition-failed")
@@ -121,7 +121,7 @@ pub fn is_answered(completion: &Operation) -> bool {
 }
 
 /// Returns the fraction of operations that were answered, among those that began at `start_time` or later.
-pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
+pub(crate) fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
     let mut total = 0_u32;
     let mut answered_count = 0_u32;
     for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= start_time) {
@@ -133,7 +133,7 @@ pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
 
 /// Returns the index of the node that received an operation. A client gets a new process number whenever the outcome of
 /// its operation is unknown, but the new number maps to the same node.
-pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
+pub(crate) fn node_of(invocation: &Operation, node_count: usize) -> usize {
     match invocation.process {
         Process::Client(id) => id as usize % node_count,
         Process::Nemesis => unreachable!("only client operations have a node"),
@@ -142,7 +142,7 @@ pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
 
 /// Returns the sorted latencies of the answered operations of type `f`, such as `read`. Skips operations that began
 /// before `start_time`, and operations for which `is_selected` returns `false`.
-pub fn latencies(
+pub(crate) fn latencies(
     run: &Run,
     f: &str,
     start_time: Duration,
@@ -162,7 +162,7 @@ pub fn latencies(
 }
 
 /// Prints a run's metrics on one line, so that they can be copied into the README.
-pub fn print_metrics(scenario: &str, run: &Run) {
+pub(crate) fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: answered {:.3}, read {:?}/{:?}, write {:?}/{:?} (median/p99), {:.2} msgs/op",
         answered_fraction(run, Duration::ZERO),

@@ -9,7 +9,7 @@ use raft::{Disks, Options};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     let fault_free_tail = secs(4);
     Swarm::of(workload::LinKv)
         .rate(50.0..=150.0)
@@ -17,7 +17,7 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), fault_free_tail)
 }
 
-pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+pub(crate) fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 

@@ -13,7 +13,7 @@ use crate::cluster::options;
 
 /// Sends requests to a single node, one after the other, and returns the replies. Each element of `bodies` holds the
 /// JSON fields of one request, without the enclosing braces.
-pub fn send_requests(bodies: &[&str]) -> Vec<String> {
+fn send_requests(bodies: &[&str]) -> Vec<String> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .start_paused(true)

@@ -28,7 +28,7 @@ const FIRST_ID_BITS: u32 = 48;
 /// `{"type": "shards", "asks": [[id, shard, request], …], "answers": [[id, reply], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "shards", default)]
-pub struct ShardsMessage {
+pub(crate) struct ShardsMessage {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "asks")]
     requests: Vec<(RequestId, ShardId, ShardRequest)>,

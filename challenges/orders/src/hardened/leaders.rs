@@ -21,7 +21,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// A request to the leader of a shard. Every request is safe to retry.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ShardRequest {
+pub(crate) enum ShardRequest {
     /// Executes a command.
     Execute(Command),
     /// Reads the status of the order with this ID.
@@ -35,7 +35,7 @@ pub enum ShardRequest {
 /// The reply to a [`ShardRequest`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ShardReply {
+pub(crate) enum ShardReply {
     /// The receiver does not lead the shard. Contains the leader's ID, if known.
     NotLeader(Option<String>),
     /// The outcome of a command.

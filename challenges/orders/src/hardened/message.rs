@@ -12,7 +12,7 @@ use crate::hardened::{batching, consensus, primary, registration, statistics};
     missing_docs,
     reason = "the workload's protocol documents these fields"
 )]
-pub enum Request {
+pub(crate) enum Request {
     /// Adds stock. The field `restock` is the unique ID of this operation.
     Restock {
         restock: String,
@@ -69,7 +69,7 @@ impl Request {
     missing_docs,
     reason = "the workload's protocol documents these fields"
 )]
-pub enum Reply {
+pub(crate) enum Reply {
     /// The stock was added.
     RestockOk {},
     /// Reports whether the order was accepted or rejected.
@@ -108,7 +108,7 @@ impl Reply {
 /// The state of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OrderStatus {
+pub(crate) enum OrderStatus {
     /// The order has not been placed, or has not been decided yet.
     Unknown,
     /// All lines were taken from stock.

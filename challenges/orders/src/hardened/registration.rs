@@ -41,7 +41,7 @@ pub(crate) struct Registration {
 /// nodes. An example is `{"type": "joined", "joined": ["n5", "n6"]}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "joined")]
-pub struct JoinedMessage {
+pub(crate) struct JoinedMessage {
     joined: Vec<String>,
 }
 

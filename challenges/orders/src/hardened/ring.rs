@@ -10,7 +10,7 @@ use glomers::stable_hash;
 /// The number of points per member. With 128 points, a member's share of the keys typically deviates from the mean by
 /// about 9% (the relative standard deviation is 1/√128). Fewer points increase the deviation, and more points cost
 /// memory.
-pub const POINTS: u32 = 128;
+const POINTS: u32 = 128;
 
 /// A ring of members, which are numbered from 0.
 #[derive(Clone, Debug)]
@@ -42,7 +42,7 @@ impl Ring {
 
     /// Walks around the ring from a key's position, and returns the first `count` distinct members that it finds.
     /// Returns all members if the ring has fewer than `count`.
-    pub fn owners(&self, key: &str, count: usize) -> Vec<u32> {
+    pub(super) fn owners(&self, key: &str, count: usize) -> Vec<u32> {
         let hash = hash(key);
         let start = self.points.partition_point(|(point, _)| *point < hash);
         let (before, after) = self.points.split_at(start);

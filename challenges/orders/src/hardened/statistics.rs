@@ -25,7 +25,7 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sales of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Sales {
+pub(crate) struct Sales {
     /// Number of accepted orders.
     pub orders: u64,
     /// Number of items sold.
@@ -38,7 +38,7 @@ type SalesByProduct = BTreeMap<String, Sales>;
 /// A sales update: `{"type": "sales", "sales": {"p3": {"orders": 5, "sold": 9}}}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "sales")]
-pub struct SalesMessage {
+pub(crate) struct SalesMessage {
     sales: SalesByProduct,
 }
 

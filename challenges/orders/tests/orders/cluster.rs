@@ -9,18 +9,18 @@ use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use orders::Options;
-pub use orders::Strategy;
+pub(crate) use orders::Strategy;
 use orders::archive::MemoryFiles;
 use raft::Disks;
 
 /// The latency of a message.
-pub const LATENCY: Duration = ms(10);
+pub(crate) const LATENCY: Duration = ms(10);
 
 /// The duration of a disk sync.
-pub const SYNC_TIME: Duration = ms(1);
+pub(crate) const SYNC_TIME: Duration = ms(1);
 
 /// Returns a node factory. The nodes keep their Raft logs on `disks`. They archive old orders to in-memory files.
-pub fn node_factory(
+pub(crate) fn node_factory(
     strategy: Strategy,
     options: Options,
     disks: Disks,
@@ -29,7 +29,7 @@ pub fn node_factory(
 }
 
 /// Like `node_factory`, but the nodes archive old orders to `files`.
-pub fn node_factory_with_files(
+pub(crate) fn node_factory_with_files(
     strategy: Strategy,
     options: Options,
     disks: Disks,
@@ -42,7 +42,7 @@ pub fn node_factory_with_files(
 }
 
 /// Creates a cluster of five nodes, with [`LATENCY`] between them.
-pub fn cluster(
+pub(crate) fn cluster(
     seed: impl Into<eddy_harness::seed::Seed>,
     strategy: Strategy,
     options: Options,
@@ -51,7 +51,7 @@ pub fn cluster(
 }
 
 /// Creates a cluster of `count` nodes, with [`LATENCY`] between them.
-pub fn cluster_with_size(
+pub(crate) fn cluster_with_size(
     count: usize,
     seed: impl Into<eddy_harness::seed::Seed>,
     strategy: Strategy,
@@ -66,7 +66,7 @@ pub fn cluster_with_size(
 }
 
 /// Returns a load of 60 ops/s for 12 s. The last 3 s are free of faults.
-pub fn load() -> Load {
+pub(crate) fn load() -> Load {
     Load::of(workload::Orders)
         .rate(60.0)
         .concurrency(20)

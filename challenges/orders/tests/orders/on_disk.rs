@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 /// A summary of what the log holds for one shard: a snapshot and Raft entries.
 #[derive(Debug, Default)]
-pub struct ShardSummary {
+pub(crate) struct ShardSummary {
     /// Index of the last entry that the snapshot covers.
     pub snapshot_index: u64,
     /// Number of entries after the snapshot.
@@ -31,7 +31,7 @@ enum NodeRecord {
 }
 
 /// Reads a node's log, and returns a summary for each shard.
-pub fn read_log(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
+pub(crate) fn read_log(disks: &Disks, node: &str) -> BTreeMap<ShardId, ShardSummary> {
     let mut shards: BTreeMap<ShardId, ShardSummary> = BTreeMap::new();
     let disk = disks.open(node, &mut Seed(0).stream("disk"));
     let replay = |record: NodeRecord| {

@@ -14,7 +14,7 @@ use crate::cluster::{SYNC_TIME, Strategy};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::Orders)
         .nodes(2..=7)
         .latency_up_to(ms(30))
@@ -29,7 +29,7 @@ pub fn swarm() -> Swarm {
 /// - In half of the runs, the cluster replaces unresponsive nodes, even if they are merely slow.
 ///
 /// A crash discards any writes that were not synced to disk.
-pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+pub(crate) fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 
@@ -94,7 +94,7 @@ fn stock_and_orders_stay_consistent_under_random_faults() {
 }
 
 /// Returns whether the run completed no sale. The checker's verdict for such a run is `Unknown`.
-pub fn has_sold_nothing(run: &Run) -> bool {
+pub(crate) fn has_sold_nothing(run: &Run) -> bool {
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
     analysis.is_some_and(|analysis| analysis.verdict() == Verdict::Unknown)
 }

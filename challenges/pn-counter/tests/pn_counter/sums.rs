@@ -10,7 +10,7 @@ use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::simulation::Run;
 
 /// The number of nodes in every run.
-pub const NODES: usize = 5;
+pub(crate) const NODES: usize = 5;
 
 fn int_value(op: &Operation) -> i128 {
     op.value.as_int().expect("an integer").into()
@@ -37,7 +37,7 @@ fn successful_ops<'a>(
 
 /// Checks each read that was invoked within `window`. The read must include every add that was acknowledged at least
 /// `lag` before the read began. It must not include any add that was invoked after the read completed.
-pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration) {
+pub(crate) fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration) {
     let reads = successful_ops(run, "read").filter(|(read, _)| window.contains(&read.time));
     let mut checked_count = 0;
     for (read, completion) in reads {
@@ -64,7 +64,7 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
 /// Checks a run that contains exactly one kill. The killed node may lose the adds that it acknowledged within
 /// `loss_window` before the kill. All final reads must return the same value, and that value must include all other
 /// acknowledged adds.
-pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
+pub(crate) fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
     let (killed_node, kill_time) = find_kill(run);
     let is_on_killed_node = |op: &Operation| match op.process {
         Process::Client(process) => process as usize % NODES == killed_node,

@@ -7,7 +7,7 @@ use pn_counter::PnCounter;
 
 /// Returns a *swarm*, a generator of random test configurations. The configurations include every kind of fault except
 /// killing a node. A killed node would lose the `add` operations that it has not replicated yet.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)
         .latency_up_to(ms(300))
@@ -17,7 +17,7 @@ pub fn swarm() -> Swarm {
 }
 
 /// Runs `PnCounter` nodes in the given configuration, with a random interval between gossip rounds.
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()

@@ -58,7 +58,7 @@ pub(super) fn missing_note_warning(sender: &NodeId) -> String {
 impl<S: Participant> Admission<S> {
     /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server does
     /// not count as blocked during its first few roll calls, or during the election that may follow its admission.
-    pub fn blocked_reason(&self) -> Option<&'static str> {
+    pub(crate) fn blocked_reason(&self) -> Option<&'static str> {
         if self.is_admitted() {
             let blocked_at = self.waits_for_leader_since + self.interval * INTERVALS_WITHOUT_LEADER;
             return (self.is_catching_up && self.now >= blocked_at).then_some(NEEDS_ENTRIES);

@@ -85,7 +85,7 @@ pub struct LogEnd {
 pub struct Floor {
     /// The lowest term in which the server is allowed to vote. Before it lost its disk, the server might have voted in
     /// any lower term.
-    pub first_vote: Term,
+    pub(super) first_vote: Term,
     /// The server votes only for a candidate whose log is at least this up-to-date. Such a log contains every committed
     /// entry that the server might have acknowledged.
     pub log: LogEnd,

@@ -58,16 +58,16 @@ impl FileDisk {
         })
     }
 
-    /// Opens this node's log in `explicit_dir`, or else in the default directory (see [`data_dir`]). If another process
-    /// has locked the directory, this function also [reports a fatal error](Context::fail), which makes the current
-    /// process exit.
+    /// Opens this node's log in `explicit_dir`, or else in `EDDY_DATA_DIR`, or else in a new temporary directory, which a
+    /// restarted node cannot find again. If another process has locked the directory, this function also
+    /// [reports a fatal error](Context::fail), which makes the current process exit.
     ///
     /// The start mode is [`StartMode::Infer`] with an `explicit_dir`, and [`StartMode::Optimistic`] without one. A
     /// default directory belongs to a test, in which an empty directory is the sign of a first start.
     ///
     /// # Errors
     ///
-    /// Returns the errors of [`data_dir`] and [`open`](Self::open).
+    /// Returns the errors of [`open`](Self::open), or an error if the temporary directory cannot be created.
     pub fn for_node(cx: &Context, explicit_dir: Option<PathBuf>) -> glomers::Result<Self> {
         let start_mode = match explicit_dir {
             Some(_) => StartMode::Infer,
@@ -206,7 +206,7 @@ async fn run_blocking<T: Send + 'static>(
 /// # Errors
 ///
 /// Returns an error if the temporary directory cannot be created.
-pub fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
+fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
     let configured_dir =
         explicit_dir.or_else(|| std::env::var_os(DATA_DIR_ENV_VAR).map(PathBuf::from));
     match configured_dir {

@@ -15,7 +15,7 @@ use std::future::Future;
 use std::io;
 use std::pin::Pin;
 
-pub use file::{FileDisk, data_dir};
+pub use file::FileDisk;
 pub use memory::{Disks, MemoryDisk};
 
 use crate::admission::StartMode;

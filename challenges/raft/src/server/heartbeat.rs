@@ -45,7 +45,7 @@ impl<C: Command> Raft<C> {
 
     /// Returns the time at which the next heartbeat is due, or `None` if no further heartbeat may be sent during the
     /// current write.
-    pub fn heartbeat_deadline_during_write(&self) -> Option<Duration> {
+    pub(crate) fn heartbeat_deadline_during_write(&self) -> Option<Duration> {
         let Role::Leader(leader) = &self.role else {
             return None;
         };

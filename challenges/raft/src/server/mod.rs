@@ -51,7 +51,6 @@ use self::heartbeat::DurableState;
 pub use self::membership::ChangeRefused;
 use self::progress::Leader;
 use self::snapshot::IncomingSnapshot;
-pub use self::state::DisplayState;
 use crate::log::Log;
 use crate::message::{Command, Entry, Index, Packet, ReadId, Rpc, Snapshot, Term, Voters};
 use crate::persistent::{Persistent, Record};

@@ -11,7 +11,7 @@ const MAX_DISPLAYED_ENTRIES: usize = 16;
 
 /// A server's role, term and log tail, for visualization.
 #[derive(Debug, Serialize)]
-pub struct DisplayState {
+pub(crate) struct DisplayState {
     role: &'static str,
     term: Term,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,7 +31,7 @@ struct DisplayEntry {
 
 impl<C: Command> Raft<C> {
     /// Returns this server's state for visualization. `label_of` returns a short label for a command.
-    pub fn display_state(&self, label_of: impl Fn(&C) -> String) -> DisplayState {
+    pub(crate) fn display_state(&self, label_of: impl Fn(&C) -> String) -> DisplayState {
         let entries = self.log().entries();
         let tail = &entries[entries.len().saturating_sub(MAX_DISPLAYED_ENTRIES)..];
         let entry_label = |entry: &Entry<C>| match (&entry.command, &entry.voters) {

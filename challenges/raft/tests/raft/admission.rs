@@ -13,11 +13,11 @@ use raft::{Config, Note, Participant, Rpc, StartMode};
 
 use crate::cluster::{Cluster, TimedCluster};
 
-pub const THREE_SERVERS: &[usize] = &[0, 1, 2];
-pub const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
+pub(crate) const THREE_SERVERS: &[usize] = &[0, 1, 2];
+pub(crate) const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
 
 /// Returns a cluster in which server 0 is the leader and every server has applied command `a`.
-pub fn running_cluster(servers: &[usize]) -> TimedCluster {
+pub(crate) fn running_cluster(servers: &[usize]) -> TimedCluster {
     let mut sim = TimedCluster::new(servers.len(), Config::default());
     sim.run(300, servers);
     sim.write("a");

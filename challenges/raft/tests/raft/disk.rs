@@ -42,7 +42,7 @@ fn recover(disk: impl Disk) -> Result<Recovered<Op>, Error> {
     Wal::recover(Box::new(disk), 1024)
 }
 
-pub fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()

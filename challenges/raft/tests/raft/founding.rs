@@ -6,7 +6,7 @@ use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
 use crate::cluster::{Cluster, TimedCluster};
 
 /// Returns a cluster of three in which servers 0 and 1 have applied command `a`, and server 2 has never started.
-pub fn cluster_without_server_2() -> TimedCluster {
+pub(crate) fn cluster_without_server_2() -> TimedCluster {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.cluster.crash(2, false);
     sim.restart(0, StartMode::Found);

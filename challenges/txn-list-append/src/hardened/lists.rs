@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 const MAX_READS_PER_KEY: usize = 100;
 
 /// A sequence of reads and appends that take effect atomically.
-pub type Transaction = Vec<MicroOp>;
+pub(crate) type Transaction = Vec<MicroOp>;
 
 /// A micro-operation, which consists of a function, a key and a value. On the wire, an append is `["append", key, 3]`.
 /// A read is `["r", key, null]` in the request and `["r", key, [1, 2]]` in the reply.
@@ -54,7 +54,7 @@ pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
 impl Lists {
     /// Executes a read-only transaction. In the returned transaction, each read holds its result.
-    pub fn view(&self, txn: &[MicroOp]) -> Transaction {
+    pub(super) fn view(&self, txn: &[MicroOp]) -> Transaction {
         txn.iter().map(|op| self.read(op)).collect()
     }
 

@@ -10,14 +10,14 @@ use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::TxnListAppend)
         .rate(50.0..=150.0)
         .latency_up_to(ms(30))
         .time_limit(secs(15), secs(4))
 }
 
-pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+pub(crate) fn run(config: &Configuration, strategy: Strategy) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 

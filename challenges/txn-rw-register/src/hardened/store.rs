@@ -9,17 +9,17 @@ use crate::hardened::integer::Integer;
 use crate::hardened::timestamp::Timestamp;
 
 /// The key that identifies a register.
-pub type Key = Integer;
+pub(crate) type Key = Integer;
 
 /// A register's key and its new value.
-pub type Write = (Key, Integer);
+pub(crate) type Write = (Key, Integer);
 
 /// The maximum number of registers that a node reports to the test harness for display.
 pub(crate) const MAX_DISPLAYED_REGISTERS: usize = 12;
 
 /// The latest value of each register, with its timestamp.
 #[derive(Debug, Default, PartialEq)]
-pub struct Store {
+pub(crate) struct Store {
     registers: BTreeMap<Key, (Timestamp, Integer)>,
     /// The registers with the latest timestamps. They are displayed after every message, which is too often to search
     /// for them.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::transaction::{Transaction, Transactions};
 
 /// The final value of each register that was written.
-pub type FinalState = BTreeMap<i64, i64>;
+pub(crate) type FinalState = BTreeMap<i64, i64>;
 
 /// Returns the state that the final reads observed.
 ///
@@ -19,7 +19,7 @@ pub type FinalState = BTreeMap<i64, i64>;
 ///
 /// Returns an error if a final read is missing or unanswered, or if two final reads disagree because the nodes did
 /// not converge.
-pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
+pub(crate) fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
     let mut final_reads = transactions
         .all
         .iter()
@@ -50,7 +50,10 @@ pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
 ///
 /// Returns the indexes of all transactions that are part of a cycle or reachable from one. Returns `None` if there is
 /// no cycle.
-pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Vec<usize>> {
+pub(crate) fn find_write_cycle(
+    transactions: &Transactions,
+    state: &FinalState,
+) -> Option<Vec<usize>> {
     let mut successors = vec![Vec::new(); transactions.all.len()];
     let mut in_degrees = vec![0_usize; transactions.all.len()];
     for (index, transaction) in transactions.all.iter().enumerate() {
@@ -85,7 +88,7 @@ pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Opti
 /// Finds fractured reads, in which a reader sees some of a transaction's writes but misses others. *Read atomic*
 /// forbids all fractured reads. *Monotonic atomic view* is weaker: it constrains only the reads that come after the
 /// reader has first seen one of the transaction's writes.
-pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
+pub(crate) fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     let mut anomalies = Vec::new();
     for transaction in &transactions.all {
         for (&seen_key, &seen_value) in &transaction.reads {
@@ -116,7 +119,7 @@ fn predates_write(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
 /// Finds lost writes, which violate last-write-wins. A successful write is lost if the register's final value comes
 /// from an earlier write. A write counts as earlier if it completed more than `tolerance` before the other write was
 /// invoked.
-pub fn find_lost_writes(
+pub(crate) fn find_lost_writes(
     transactions: &Transactions,
     state: &FinalState,
     tolerance: Duration,

@@ -19,7 +19,7 @@ const FINAL_READ_KEY_COUNT: i64 = 2500;
 
 /// Returns the client load for the txn-rw-register workload. The run will be checked against the consistency model
 /// named `model`. At the end of the run, every client reads all registers (the *final reads*).
-pub fn txn_load(model: &str) -> Load {
+pub(crate) fn txn_load(model: &str) -> Load {
     let reads = Invocation::new("txn", txn_reading_all_registers(FINAL_READ_KEY_COUNT));
     Load::of(workload::TxnRwRegister)
         .consistency_model(model)
@@ -27,17 +27,17 @@ pub fn txn_load(model: &str) -> Load {
 }
 
 /// Returns a node that runs this crate's hardened solution with default options.
-pub fn node(cx: &Context) -> Registers {
+pub(crate) fn node(cx: &Context) -> Registers {
     Registers::new(cx, ROUND)
 }
 
 /// Runs the workload's checker on the history of `run`, using the consistency model named `model`.
-pub fn analysis(run: &Run, model: &str) -> TxnAnalysis {
+pub(crate) fn analysis(run: &Run, model: &str) -> TxnAnalysis {
     rw_register::check(run.history(), &[model.to_owned()])
 }
 
 /// Asserts that the workload's checker finds no violation of the consistency model named `model`.
-pub fn assert_checker_accepts(run: &Run, model: &str) {
+pub(crate) fn assert_checker_accepts(run: &Run, model: &str) {
     let analysis = analysis(run, model);
     let explanation = || analysis.explanation().unwrap_or_default();
     assert_eq!(
@@ -50,7 +50,7 @@ pub fn assert_checker_accepts(run: &Run, model: &str) {
 
 /// Asserts that a run satisfies read-atomic isolation, and that all nodes converged. Returns the run's transactions and
 /// the final state of the registers.
-pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
+pub(crate) fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
     run.assert_valid();
     assert_checker_accepts(run, "read-atomic");
     let (transactions, state) = assert_no_partial_transactions(run);
@@ -59,7 +59,7 @@ pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
 }
 
 /// Like [`assert_read_atomic`], but also accepts a run in which few or no transactions succeeded.
-pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
+pub(crate) fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
     run.assert_safe();
     assert_eq!(run.protocol_violations(), 0);
     let read_atomic_analysis = analysis(run, "read-atomic");
@@ -80,4 +80,4 @@ pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
 /// The minimum gap between two writes for the tests to treat them as sequential rather than concurrent. It allows for
 /// an error of 1 ms in each of three timestamps: the first write's completion time, the second write's invocation time,
 /// and a node's wall clock reading.
-pub const CLOCK_TOLERANCE: Duration = Duration::from_millis(3);
+pub(crate) const CLOCK_TOLERANCE: Duration = Duration::from_millis(3);

@@ -11,21 +11,21 @@ type MicroOps = Vec<(String, i64, Option<i64>)>;
 /// A request from a client.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     Txn { txn: MicroOps },
 }
 
 /// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     TxnOk { txn: MicroOps },
 }
 
 /// A node that allows dirty writes: it interleaves concurrent transactions, and applies each write without waiting for
 /// the commit. It is meant for a one-node cluster.
 #[derive(Default)]
-pub struct DirtyWrites(RefCell<BTreeMap<i64, i64>>);
+pub(crate) struct DirtyWrites(RefCell<BTreeMap<i64, i64>>);
 
 impl Node for DirtyWrites {
     type Request = Request;

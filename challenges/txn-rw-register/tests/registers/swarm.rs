@@ -7,13 +7,13 @@ use txn_rw_register::Registers;
 
 use crate::load::{assert_no_partial_transactions, txn_load};
 
-pub fn swarm() -> Swarm {
+pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::TxnRwRegister)
         .rate(50.0..=150.0)
         .latency_up_to(ms(200))
 }
 
-pub fn run(config: &Configuration) -> Run {
+pub(crate) fn run(config: &Configuration) -> Run {
     // The nodes replicate their writes in rounds, one round per interval.
     let round_interval = ms(config.rng().random_range(1..500));
     config

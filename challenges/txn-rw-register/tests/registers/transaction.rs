@@ -8,7 +8,7 @@ use eddy_harness::history::{History, Kind, Operation};
 
 /// A transaction that was committed, or may have been.
 #[derive(Clone, Debug, Default)]
-pub struct Transaction {
+pub(crate) struct Transaction {
     /// Time of the invocation.
     pub invoked_at: Duration,
     /// Time of the successful reply, or `None` if the outcome is unknown.
@@ -24,7 +24,10 @@ pub struct Transaction {
 
 impl Transaction {
     /// Builds a transaction from its invocation and completion. Returns `None` if the transaction definitely failed.
-    pub fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
+    pub(crate) fn from_operations(
+        invocation: &Operation,
+        completion: Option<&Operation>,
+    ) -> Option<Self> {
         let ok_completion = completion.filter(|completion| completion.kind == Kind::Ok);
         if completion.is_some_and(|completion| completion.kind == Kind::Fail) {
             return None;
@@ -60,7 +63,7 @@ impl Transaction {
 
 /// All transactions in a history that were committed, or may have been.
 #[derive(Debug, Default)]
-pub struct Transactions {
+pub(crate) struct Transactions {
     pub all: Vec<Transaction>,
     /// Maps each (register, value) pair to the index of the transaction that wrote it. Only a transaction's last write
     /// to each register is included.
@@ -68,7 +71,7 @@ pub struct Transactions {
 }
 
 impl Transactions {
-    pub fn new(all: Vec<Transaction>) -> Self {
+    pub(crate) fn new(all: Vec<Transaction>) -> Self {
         let mut writers = BTreeMap::new();
         for (index, transaction) in all.iter().enumerate() {
             for (&key, &value) in &transaction.writes {
@@ -78,7 +81,7 @@ impl Transactions {
         Self { all, writers }
     }
 
-    pub fn from_history(history: &History) -> Self {
+    pub(crate) fn from_history(history: &History) -> Self {
         let pairs = history.pairs();
         Self::new(
             pairs
@@ -90,13 +93,13 @@ impl Transactions {
     }
 
     /// Returns the index of the transaction whose last write to register `key` was `value`.
-    pub fn writer_index(&self, key: i64, value: i64) -> Option<usize> {
+    pub(crate) fn writer_index(&self, key: i64, value: i64) -> Option<usize> {
         self.writers.get(&(key, value)).copied()
     }
 }
 
 /// Returns a transaction that reads every register in `0..key_count`.
-pub fn txn_reading_all_registers(key_count: i64) -> Value {
+pub(crate) fn txn_reading_all_registers(key_count: i64) -> Value {
     let read = |key: i64| Value::Vector([Value::keyword("r"), key.into(), Value::Nil].into());
     Value::Vector((0..key_count).map(read).collect())
 }

@@ -122,7 +122,7 @@ pub(super) struct Clock<'a> {
 impl Clock<'_> {
     /// Returns how long the clock ran from `known_at` until the start of a read that missed a write. A restart of the
     /// reader resets the clock, because it may have had the write before.
-    pub fn until_miss(
+    pub(super) fn until_miss(
         &self,
         known_at: Duration,
         reader: usize,
@@ -161,7 +161,7 @@ pub(super) struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     /// Returns `None` if the run has faults, and the node of a client is unknown.
-    pub fn new(
+    pub(super) fn new(
         history: &History,
         connectivity: &'a Connectivity,
         node_of: &NodeOf<'_>,
@@ -190,7 +190,7 @@ impl<'a> Cluster<'a> {
 
     /// Returns the node that performs a read, if its misses must be tracked separately. Without
     /// faults all clocks agree, so only the last miss of any reader matters.
-    pub fn separate_reader(&self, read: &Operation) -> Option<usize> {
+    pub(super) fn separate_reader(&self, read: &Operation) -> Option<usize> {
         if !self.connectivity.has_faults() {
             return None;
         }
@@ -198,14 +198,14 @@ impl<'a> Cluster<'a> {
     }
 
     /// Returns the node to which the client of `entry` talks.
-    pub fn node_of(&self, entry: &Operation) -> Option<usize> {
+    pub(super) fn node_of(&self, entry: &Operation) -> Option<usize> {
         match entry.process {
             Process::Client(process) => self.nodes_by_process.get(&process).copied(),
             Process::Nemesis => None,
         }
     }
 
-    pub fn connectivity(&self) -> &'a Connectivity {
+    pub(super) fn connectivity(&self) -> &'a Connectivity {
         self.connectivity
     }
 }

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    pub fn subset_sums_are_merged_into_ranges() {
+    fn subset_sums_are_merged_into_ranges() {
         for (base, deltas, expected) in [
             (0, vec![], vec![(0, 0)]),
             (7, vec![0, 0], vec![(7, 7)]),
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    pub fn subset_sums_match_brute_force() {
+    fn subset_sums_match_brute_force() {
         let deltas = [-5, 4, 4, -1, 9, -3, 30];
         let mut expected: Vec<i128> = (0..1u32 << deltas.len())
             .map(|subset| {
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    pub fn subset_sums_fails_on_too_many_ranges_but_not_on_many_deltas() {
+    fn subset_sums_fails_on_too_many_ranges_but_not_on_many_deltas() {
         let deltas: Vec<i128> = (0..5000).map(|i| i % 10 - 5).collect();
         assert_eq!(subset_sums(0, &deltas).unwrap().len(), 1);
         let even_sums = subset_sums(0, &vec![2; 200_000]).unwrap();

@@ -100,7 +100,7 @@ pub struct Cells {
 
 impl Cells {
     /// Interns a string and returns its ID. The ID of the empty string is 0.
-    pub fn intern_text(&mut self, text: &str) -> u32 {
+    pub(crate) fn intern_text(&mut self, text: &str) -> u32 {
         if self.texts.is_empty() {
             self.texts.push("".into());
             self.text_ids.insert("".into(), 0);
@@ -116,12 +116,12 @@ impl Cells {
     }
 
     /// Returns whether any value is stored as a full `Value` instead of in compact form.
-    pub fn has_full_values(&self) -> bool {
+    pub(crate) fn has_full_values(&self) -> bool {
         !self.full_values.is_empty()
     }
 
     /// Returns whether `text` occurs in the arena, either as an interned string or as a key in a stored map.
-    pub fn has_name(&self, text: &str) -> bool {
+    pub(crate) fn has_name(&self, text: &str) -> bool {
         fn has_key(value: &Value, text: &str) -> bool {
             let mut fields = value.as_map().into_iter().flatten();
             fields.any(|(name, value)| name.as_name() == Some(text) || has_key(value, text))
@@ -131,17 +131,17 @@ impl Cells {
     }
 
     /// Stores a string and returns its cell.
-    pub fn store_str(&mut self, text: &str) -> Cell {
+    pub(super) fn store_str(&mut self, text: &str) -> Cell {
         Cell::new(STR, self.intern_text(text).into())
     }
 
     /// Stores a keyword and returns its cell.
-    pub fn store_keyword(&mut self, name: &str) -> Cell {
+    pub(crate) fn store_keyword(&mut self, name: &str) -> Cell {
         Cell::new(KEYWORD, self.intern_text(name).into())
     }
 
     /// Stores a list or vector.
-    pub fn store_sequence(&mut self, items: &[Cell], is_vector: bool) -> Cell {
+    pub(crate) fn store_sequence(&mut self, items: &[Cell], is_vector: bool) -> Cell {
         if items.len() >> LENGTH_BITS > 0 {
             let items = items.iter().map(|item| self.value(*item)).collect();
             return self.store_full_value(Value::Vector(items));
@@ -153,7 +153,7 @@ impl Cells {
     }
 
     /// Stores a value as a full `Value`, without compacting it.
-    pub fn store_full_value(&mut self, value: Value) -> Cell {
+    pub(super) fn store_full_value(&mut self, value: Value) -> Cell {
         let next_id = self.full_values.len() as u32;
         let id = *self
             .full_value_ids
@@ -264,19 +264,19 @@ impl Cells {
     }
 
     /// Returns the total number of list elements stored.
-    pub fn element_count(&self) -> usize {
+    pub(super) fn element_count(&self) -> usize {
         self.elements.len()
     }
 
     /// Truncates the stored list elements to `length`. Any list cell that refers to a discarded element becomes
     /// invalid.
-    pub fn truncate_elements(&mut self, length: usize) {
+    pub(super) fn truncate_elements(&mut self, length: usize) {
         self.elements.truncate(length);
     }
 
     /// Copies all values from the arena `source` into this arena. Returns a mapping that translates the cells of
     /// `source` into cells of this arena.
-    pub fn append(&mut self, source: &Cells) -> CellMapping {
+    pub(crate) fn append(&mut self, source: &Cells) -> CellMapping {
         let mapping = CellMapping {
             element_offset: self.elements.len(),
             texts: source
@@ -311,7 +311,7 @@ impl Cells {
 
 /// Translates the cells of a source arena after `Cells::append` has copied that arena into a destination arena.
 #[derive(Debug)]
-pub struct CellMapping {
+pub(crate) struct CellMapping {
     /// The index at which the copied list elements start in the destination arena.
     element_offset: usize,
     /// The new ID of each interned string, indexed by its old ID.
@@ -322,12 +322,12 @@ pub struct CellMapping {
 
 impl CellMapping {
     /// Translates the ID of an interned string.
-    pub fn remap_text_id(&self, old_id: u32) -> u32 {
+    pub(crate) fn remap_text_id(&self, old_id: u32) -> u32 {
         self.texts.get(old_id as usize).copied().unwrap_or(0)
     }
 
     /// Translates a cell.
-    pub fn remap_cell(&self, cell: Cell) -> Cell {
+    pub(crate) fn remap_cell(&self, cell: Cell) -> Cell {
         let payload = match cell.tag() {
             STR | KEYWORD | SYMBOL => self.texts[cell.payload()].into(),
             VECTOR | LIST => (cell.payload() + (self.element_offset << LENGTH_BITS)) as u64,

@@ -45,7 +45,7 @@ pub struct BigInt {
 
 impl BigInt {
     /// Returns whether the integer is negative.
-    pub fn is_negative(&self) -> bool {
+    pub(super) fn is_negative(&self) -> bool {
         self.text.starts_with('-')
     }
 

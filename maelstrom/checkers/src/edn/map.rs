@@ -63,7 +63,7 @@ impl Map {
 
     /// Returns the entries as a mutable slice. The entries must stay sorted, so if the caller
     /// replaces a key, the new key must equal the old key.
-    pub fn entries_mut(&mut self) -> &mut [(Value, Value)] {
+    pub(super) fn entries_mut(&mut self) -> &mut [(Value, Value)] {
         Arc::make_mut(&mut self.0)
     }
 
@@ -83,7 +83,7 @@ impl Map {
 }
 
 /// An iterator over the entries of a map.
-pub type Iter<'a> = std::iter::Map<
+pub(crate) type Iter<'a> = std::iter::Map<
     slice::Iter<'a, (Value, Value)>,
     fn(&'a (Value, Value)) -> (&'a Value, &'a Value),
 >;

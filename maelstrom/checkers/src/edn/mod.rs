@@ -31,7 +31,7 @@ pub use json::write_fields;
 pub(crate) use json::write_json_string;
 pub use json::{is_json_integer, json_text, parse_json};
 pub use map::Map;
-pub use read::{MAX_DEPTH, ParseError, parse, parse_all};
+pub use read::{MAX_DEPTH, ParseError, parse};
 pub(crate) use read::{Notation, Reader, TextPosition};
 pub(crate) use words::look_up;
 pub use words::normalize_name;
@@ -245,7 +245,7 @@ impl Value {
     ///
     /// A sequence that contains only numbers, booleans and `nil` is skipped, because such items have no allocation to
     /// share.
-    pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
+    pub(crate) fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_nil_bool_or_number =
             |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {

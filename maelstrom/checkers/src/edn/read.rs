@@ -59,18 +59,6 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
     }
 }
 
-/// Parses text that contains any number of values.
-pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
-    let mut reader = Reader::new_strict(text, Notation::Edn);
-    let mut cells = Cells::default();
-    let mut values = Vec::new();
-    while reader.skip_to_token()?.is_some() {
-        let cell = reader.read_value(&mut cells)?;
-        values.push(cells.value(cell));
-    }
-    Ok(values)
-}
-
 /// The syntax of the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notation {
@@ -103,7 +91,7 @@ pub(crate) struct Reader<'t> {
 
 impl<'t> Reader<'t> {
     /// Creates a lenient reader, for files written by people or by other programs.
-    pub fn new(text: &'t str, notation: Notation, position: TextPosition) -> Reader<'t> {
+    pub(crate) fn new(text: &'t str, notation: Notation, position: TextPosition) -> Reader<'t> {
         Reader {
             text,
             position,
@@ -115,7 +103,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Creates a strict reader, which does not reinterpret any value.
-    pub fn new_strict(text: &'t str, notation: Notation) -> Reader<'t> {
+    pub(super) fn new_strict(text: &'t str, notation: Notation) -> Reader<'t> {
         Reader {
             is_lenient: false,
             ..Reader::new(
@@ -130,11 +118,11 @@ impl<'t> Reader<'t> {
     }
 
     /// Returns the unread input.
-    pub fn rest(&self) -> &'t str {
+    pub(crate) fn rest(&self) -> &'t str {
         &self.text[self.position.byte_offset..]
     }
 
-    pub fn error(&self, message: impl Into<String>) -> ParseError {
+    pub(crate) fn error(&self, message: impl Into<String>) -> ParseError {
         ParseError {
             offset: self.position.byte_offset,
             message: message.into(),
@@ -162,13 +150,13 @@ impl<'t> Reader<'t> {
         }
     }
 
-    pub fn peek(&self) -> Option<u8> {
+    pub(crate) fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.position.byte_offset).copied()
     }
 
     /// If the unread input starts with `text`, consumes that prefix and returns true. `text` must not contain line
     /// breaks.
-    pub fn skip_prefix(&mut self, text: &[u8]) -> bool {
+    pub(crate) fn skip_prefix(&mut self, text: &[u8]) -> bool {
         let is_match = self.text.as_bytes()[self.position.byte_offset..].starts_with(text);
         if is_match {
             self.position.byte_offset += text.len();
@@ -185,7 +173,7 @@ impl<'t> Reader<'t> {
     /// Skips whitespace, commas, comments and discarded values (`#_ …`), and returns the next byte without consuming
     /// it. There is a fast path for the common case of at most one comma and one space.
     #[inline(always)]
-    pub fn skip_to_token(&mut self) -> Result<Option<u8>, ParseError> {
+    pub(crate) fn skip_to_token(&mut self) -> Result<Option<u8>, ParseError> {
         // Three bytes cover a comma, a space and the start of the token. The byte ranges below leave out `#` and `;`,
         // which may start a discarded value or a comment.
         for _ in 0..3 {
@@ -230,14 +218,14 @@ impl<'t> Reader<'t> {
     }
 
     /// Skips to the end of the line.
-    pub fn skip_line(&mut self) {
+    pub(crate) fn skip_line(&mut self) {
         let rest = self.rest();
         self.position.byte_offset += rest.find(['\n', '\r']).unwrap_or(rest.len());
     }
 
     /// Reads a value.
     #[inline(always)]
-    pub fn read_value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    pub(crate) fn read_value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let Some(byte) = self.skip_to_token()? else {
             return Err(self.error("expected a value, found the end"));
         };
@@ -306,7 +294,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Consumes the separator between a key and its value, which is a colon in JSON. EDN has no separator.
-    pub fn read_key_separator(&mut self) -> Result<(), ParseError> {
+    pub(crate) fn read_key_separator(&mut self) -> Result<(), ParseError> {
         if self.notation == Notation::Json {
             if self.skip_to_token()? != Some(b':') {
                 return Err(self.error("this is not JSON: expected `:`"));
@@ -468,7 +456,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Consumes and returns the input up to the next delimiter.
-    pub fn read_token(&mut self) -> &'t str {
+    pub(crate) fn read_token(&mut self) -> &'t str {
         let rest = self.rest();
         let is_delimiter = |c: char| match c {
             ',' | '(' | ')' | '[' | ']' | '{' | '}' | '"' | ';' => true,

@@ -27,7 +27,7 @@ impl History {
     ///
     /// Returns `None` if the values already contain the keys. Also returns `None` if this is not a history of key-value
     /// operations, or if some operations have a `key` field and others do not.
-    pub fn with_keys(&self) -> Option<History> {
+    pub(crate) fn with_keys(&self) -> Option<History> {
         let (first, _) = self.pairs().next()?;
         let has_key_fields = key_field(first).is_some();
         let is_convertible = |invocation: &Operation| {

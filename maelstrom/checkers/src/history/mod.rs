@@ -24,7 +24,7 @@ use value_cache::ValueCache;
 pub use crate::reader::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Order, Transcript, read_text};
 pub(crate) use keys::describe_key;
 pub use latencies::{Latencies, quantile};
-pub use read::{read_bytes, read_edn, read_file, read_jsonl};
+pub use read::{read_bytes, read_edn, read_file};
 pub use well_formed::NotWellFormed;
 
 /// The process that performed an operation.
@@ -111,7 +111,7 @@ impl Operation {
 
     /// Returns the class name of the outermost exception, or `unknown` if that exception has no class. Returns `None`
     /// if there is no exception. Callers use the name to group exceptions.
-    pub fn exception_class(&self) -> Option<String> {
+    pub(crate) fn exception_class(&self) -> Option<String> {
         let exception = self.exception.as_ref()?;
         let class = exception
             .get("via")

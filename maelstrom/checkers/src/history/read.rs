@@ -26,6 +26,9 @@ pub fn read_file(path: &Path) -> Result<History> {
 /// If an entry lacks `:process`, `:f` or `:value`, the parser infers the missing field where it can
 /// do so unambiguously.
 ///
+/// JSON cannot represent EDN keywords, so each entry in Eddy's `history.jsonl` has an `edn` field
+/// that repeats the whole entry as EDN. If that field is present, it overrides all other fields.
+///
 /// # Errors
 ///
 /// Returns an error if the content is not a history, or a line cannot be parsed. The error gives
@@ -42,24 +45,10 @@ pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
 /// Returns an error if a line cannot be parsed. The error gives the line number and says what the
 /// parser expected.
 pub fn read_edn(text: &str) -> Result<History> {
-    read_as(Notation::Edn, text)
-}
-
-/// Reads a history from JSON text. Each entry is an object, typically on its own line. The entries
-/// may be enclosed in one array.
-///
-/// JSON cannot represent EDN keywords, so each entry in Eddy's `history.jsonl` has an `edn` field
-/// that repeats the whole entry as EDN. If that field is present, it overrides all other fields.
-///
-/// # Errors
-///
-/// Returns an error if a line cannot be parsed. The error gives the line number and says what the
-/// parser expected.
-pub fn read_jsonl(text: &str) -> Result<History> {
-    read_as(Notation::Json, text)
-}
-
-fn read_as(notation: Notation, text: &str) -> Result<History> {
-    let transcript = Transcript::read_as(&Dialect::default(), Some(notation), &mut text.as_bytes());
+    let transcript = Transcript::read_as(
+        &Dialect::default(),
+        Some(Notation::Edn),
+        &mut text.as_bytes(),
+    );
     Ok(transcript?.to_history())
 }

@@ -99,7 +99,7 @@ fn history_round_trips_through_edn_and_json() {
     let edn = history.to_lines(Operation::edn_line);
     assert_eq!(read_edn(&edn).unwrap(), history);
     let json = history.to_lines(Operation::json_line);
-    assert_eq!(read_jsonl(&json).unwrap(), history);
+    assert_eq!(read_bytes(json.clone().into_bytes()).unwrap(), history);
 }
 
 /// Some entries have no exact JSON representation. For such an entry, the compact JSON format adds the field `edn`,
@@ -132,7 +132,7 @@ fn compact_json_includes_edn_only_when_needed() {
             line
         });
         assert_eq!(json.matches(r#""edn":"#).count(), edn_field_count, "{json}");
-        assert_eq!(read_jsonl(&json).unwrap(), history);
+        assert_eq!(read_bytes(json.clone().into_bytes()).unwrap(), history);
     }
 }
 

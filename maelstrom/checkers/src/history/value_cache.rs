@@ -16,7 +16,7 @@ const SLOT_COUNT: usize = 1 << 16;
 /// transaction's completion repeats the micro-operations of its invocation, and reads return values that are already in
 /// the history.
 #[derive(Clone, Debug, Default)]
-pub struct ValueCache {
+pub(super) struct ValueCache {
     /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
     /// value.
     slots: Vec<Value>,
@@ -36,7 +36,7 @@ impl PartialEq for ValueCache {
 impl ValueCache {
     /// Replaces `value` with an equal value from the cache. If there is none, deduplicates the values nested in
     /// `value`, and then adds `value` to the cache.
-    pub fn deduplicate(&mut self, value: &mut Value) {
+    pub(super) fn deduplicate(&mut self, value: &mut Value) {
         if self.is_disabled || !is_shareable(value) {
             return;
         }

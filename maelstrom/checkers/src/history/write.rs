@@ -102,7 +102,7 @@ impl Operation {
     }
 
     /// Like [`json_line`](Operation::json_line), but appends the line to `out`. No line break is added.
-    pub fn write_json(&self, out: &mut String) {
+    fn write_json(&self, out: &mut String) {
         self.write_json_object(true, out);
     }
 

@@ -123,7 +123,7 @@ impl OutcomeSignal {
     /// - any unrecognized word in a flag or a status field
     /// - an unrecognized error that contains a failure word such as "denied", unless a status field
     ///   already says that the operation failed
-    pub fn first_word_needing_user_input(
+    pub(super) fn first_word_needing_user_input(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
         let is_rejected = signals.clone().any(|(signal, _)| {
@@ -148,7 +148,7 @@ impl OutcomeSignal {
 
     /// Returns the first unrecognized error that makes its operation indeterminate. Skips errors
     /// that contain a word such as "timeout", because such an error really is indeterminate.
-    pub fn first_unrecognized_error(
+    pub(super) fn first_unrecognized_error(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
         let is_rejected = signals
@@ -168,7 +168,7 @@ impl OutcomeSignal {
 
     /// Combines the signals of several fields into one outcome. Returns `None` if there are no
     /// signals.
-    pub fn combine(signals: impl Iterator<Item = OutcomeSignal>) -> Option<AnswerKind> {
+    pub(super) fn combine(signals: impl Iterator<Item = OutcomeSignal>) -> Option<AnswerKind> {
         let mut highest_priority_kind = None;
         let mut is_rejected = false;
         let mut has_error = false;

@@ -102,7 +102,7 @@ pub(super) struct ResolvedField {
 
 impl ResolvedField {
     /// Looks up a field name in the dialect. `name` is the ID of a string that is interned in `cells`.
-    pub fn new(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
+    pub(super) fn new(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
         let text = cells.interned_text(name);
         let meaning = dialect.field_meaning(text);
         let field = meaning.map_or(Field::Other, |meaning| meaning.field);

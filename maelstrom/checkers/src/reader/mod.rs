@@ -28,6 +28,7 @@ mod time;
 #[cfg(test)]
 mod tests;
 
+use self::time::Timestamp;
 use crate::edn::{Cell, Cells};
 use crate::history::{History, Kind};
 use field::ResolvedField;
@@ -40,7 +41,6 @@ pub use {
     cli_option::{CliOption, format_answer_option, format_option, format_option_value},
     field::Field,
     infer::answers::{Payload, ResponseClassifier},
-    time::Timestamp,
 };
 
 /// The value of `Entry::index` if the file gives the entry no index.
@@ -113,11 +113,11 @@ pub struct Transcript {
 pub struct Entry {
     /// The process, initially as written in the file. The reader later replaces each client's name
     /// with a number. From then on, any non-integer value denotes the nemesis.
-    pub process: Cell,
+    process: Cell,
     /// The argument or the response.
     pub value: Cell,
     /// The time of the entry.
-    pub timestamp: Timestamp,
+    timestamp: Timestamp,
     /// The interned name of the function (Jepsen's `:f`), such as `read`.
     pub function: u32,
     /// The index that the file gives this entry, or `NO_INDEX`.
@@ -191,11 +191,6 @@ impl Transcript {
             |entry: &&Entry| entry.kind == Some(Kind::Invoke) || self.lacks_invocations;
         let client_entries = self.entries.iter().filter(|entry| entry.client().is_some());
         client_entries.filter(starts_operation).count()
-    }
-
-    /// Returns whether there are no entries.
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
     }
 
     /// Returns whether the file is in Jepsen's format. In that format, extra fields do not affect

@@ -38,25 +38,25 @@ const NEVER_THRESHOLD: f64 = 4.6e18;
 /// without a unit is converted later, by `finalize`. If the file specifies no units at all, such a time gets the unit
 /// that was guessed for the fractional times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Timestamp(i64);
+pub(super) struct Timestamp(i64);
 
 impl Timestamp {
     /// An unknown time.
-    pub const NONE: Timestamp = Timestamp(i64::MIN);
+    pub(super) const NONE: Timestamp = Timestamp(i64::MIN);
 
     /// Returns whether the time is unknown.
-    pub fn is_none(self) -> bool {
+    pub(super) fn is_none(self) -> bool {
         self == Timestamp::NONE
     }
 
     /// Returns the nanoseconds since the start of the run, or 0 if the time is unknown or precedes
     /// the start.
-    pub fn nanoseconds(self) -> u64 {
+    pub(super) fn nanoseconds(self) -> u64 {
         self.0.max(0) as u64
     }
 
     /// Creates a timestamp from the nanoseconds since the start of the run.
-    pub fn from_nanos(nanoseconds: u64) -> Timestamp {
+    pub(super) fn from_nanos(nanoseconds: u64) -> Timestamp {
         Timestamp(i64::try_from(nanoseconds).unwrap_or(i64::MAX))
     }
 }
@@ -78,7 +78,7 @@ enum Number {
 impl RawTime {
     /// Parses a time in one of four forms: a number with an optional unit, a date, a time of day, or a map of seconds
     /// and nanoseconds (serde's format for a `Duration`). `unit` is the unit that the field's name specifies, if any.
-    pub fn parse(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<RawTime> {
+    pub(super) fn parse(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<RawTime> {
         let Some(n) = cell.as_int() else {
             return RawTime::from_value(&cells.value(cell), unit);
         };
@@ -116,7 +116,7 @@ impl RawTime {
         })
     }
 
-    pub fn as_float(self) -> f64 {
+    pub(super) fn as_float(self) -> f64 {
         match self.number {
             Number::Integer(n) => n as f64,
             Number::Float(x) => x,
@@ -125,7 +125,7 @@ impl RawTime {
 
     /// Returns whether this end time is only a placeholder. Some files write 0, -1 or the maximum integer as the end
     /// time of an operation that never completed. `start` is the operation's start time.
-    pub fn is_missing_end_placeholder(self, start: RawTime) -> bool {
+    pub(super) fn is_missing_end_placeholder(self, start: RawTime) -> bool {
         let end = self.as_float();
         end >= NEVER_THRESHOLD || (end <= 0.0 && end < start.as_float())
     }
@@ -135,7 +135,7 @@ impl RawTime {
     /// If neither operand has a unit, the two are assumed to have the same unit. If only the duration has a unit, the
     /// time is assumed to be a Unix timestamp, and its unit is guessed. Returns `None` if that guess fails, or if only
     /// the time has a unit.
-    pub fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
+    pub(super) fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
         let guessed_time_unit = match self.as_float() {
             MIN_UNIX_SECONDS..MAX_SECONDS => Some(NANOS_PER_SECOND),
             time => unix_time_unit(time as i64),
@@ -195,7 +195,7 @@ pub(super) struct TimeNormalizer {
 }
 
 impl TimeNormalizer {
-    pub fn make_timestamp(&mut self, raw_time: RawTime) -> Timestamp {
+    pub(super) fn make_timestamp(&mut self, raw_time: RawTime) -> Timestamp {
         match raw_time.number {
             Number::Integer(n) => self.integer_timestamp(n, raw_time.unit),
             Number::Float(x) => self.float_timestamp(x, raw_time.unit),
@@ -224,7 +224,7 @@ impl TimeNormalizer {
 
     /// Converts all times to nanoseconds since the start of the run. If the times are Unix timestamps, the run starts
     /// at the earliest timestamp. Otherwise it starts at time 0.
-    pub fn finalize(self, entries: &mut [Entry]) {
+    pub(super) fn finalize(self, entries: &mut [Entry]) {
         let mut earliest = i64::MAX;
         for timestamp in known_timestamps(entries) {
             let n = timestamp.0 >> 1;

@@ -9,7 +9,7 @@ use eddy_checkers::history::{History, Kind, Operation, Process};
 
 /// The isolation level of a database.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Isolation {
+pub(crate) enum Isolation {
     /// Each transaction executes atomically.
     Serial,
     /// Like `Serial`, but read-only transactions see a state that is several commits old.
@@ -25,13 +25,13 @@ pub enum Isolation {
 
 /// The type of the value stored under each key.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum DataType {
+pub(crate) enum DataType {
     Lists,
     Registers,
 }
 
 /// A micro-operation of a transaction, as `(is_read, key)`.
-pub type MicroOp = (bool, u64);
+pub(crate) type MicroOp = (bool, u64);
 
 /// The stored data. Each key maps to all its writes in order, as `(commit number, value)` pairs. Reading a list returns
 /// all of these values, and reading a register returns only the last.
@@ -95,7 +95,7 @@ const CLIENTS: u64 = 5;
 ///
 /// Each byte of `schedule` makes one client take one step, and `byte % CLIENTS` selects that client. If the step
 /// commits a transaction and the quotient `byte / CLIENTS` is 0, the history records the outcome as unknown.
-pub fn run(
+pub(crate) fn run(
     isolation: Isolation,
     data_type: DataType,
     txns: &[Vec<MicroOp>],

@@ -16,7 +16,7 @@ use crate::run::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 /// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not
 /// arrived yet. Set workloads report `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports
 /// `unseen`.
-pub const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
+pub(super) const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 /// These checker failures mean that too few operations succeeded. They do not show incorrect behavior. `stats` means
 /// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.

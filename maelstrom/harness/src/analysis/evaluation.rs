@@ -133,7 +133,7 @@ impl RunTrace {
     /// Adds an explanation to `results`, with the states and the exchange of the nodes involved. It explains the first
     /// anomaly, or else a stall, a conflict between state reports, a lost commit or a request that hung. Does nothing if
     /// the run has been explained already.
-    pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
+    pub(crate) fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
         if !results.is_explained {
             self.diagnose(run, results, None);
         }

@@ -128,11 +128,11 @@ pub struct Position {
 #[derive(Clone, Copy)]
 pub struct Completed<'a> {
     /// The node that received the operation's requests.
-    pub node: usize,
+    pub(crate) node: usize,
     /// The entry in the history.
-    pub completion: &'a Operation,
+    pub(crate) completion: &'a Operation,
     /// The history so far.
-    pub history: &'a History,
+    pub(crate) history: &'a History,
     /// The requests from which a chain of messages leads to the operation's client.
     pub(crate) past: &'a CausalPast,
 }
@@ -142,11 +142,11 @@ pub struct Completed<'a> {
 #[non_exhaustive]
 pub struct Transit<'a> {
     /// The time of the event.
-    pub at: Duration,
+    pub(super) at: Duration,
     /// The ID of the message. The duplicates of a message share its ID.
     pub id: u64,
     /// The endpoint that wrote the message.
-    pub src: Endpoint<'a>,
+    pub(super) src: Endpoint<'a>,
     /// The receiver.
     pub dest: Endpoint<'a>,
     /// The body as JSON.
@@ -161,9 +161,9 @@ pub struct Transit<'a> {
 #[non_exhaustive]
 pub struct Endpoint<'a> {
     /// The ID in the network. The ID of a node is its index.
-    pub id: EndpointId,
+    pub(super) id: EndpointId,
     /// Whether the endpoint is a node, a service or a client.
-    pub role: Role,
+    pub(super) role: Role,
     /// The name, such as `n1` or `c4`.
     pub name: &'a str,
 }
@@ -175,12 +175,12 @@ impl Transit<'_> {
     }
 
     /// Returns the roles of the sender and the receiver.
-    pub fn roles(&self) -> (Role, Role) {
+    pub(super) fn roles(&self) -> (Role, Role) {
         (self.src.role, self.dest.role)
     }
 
     /// Returns the indices of the sender and the receiver if they are two different nodes.
-    pub fn peers(&self) -> Option<[usize; 2]> {
+    pub(super) fn peers(&self) -> Option<[usize; 2]> {
         let is_between_peers =
             self.roles() == (Role::Node, Role::Node) && self.src.id != self.dest.id;
         is_between_peers.then(|| [self.src.id.index(), self.dest.id.index()])
@@ -195,21 +195,21 @@ impl<'a> Observers<'a> {
     /// Adds an observer, which receives events until the returned handle is dropped. The handle must not be borrowed
     /// while the run moves on.
     #[must_use]
-    pub fn attach<O: Observer + 'a>(&mut self, observer: O) -> Rc<RefCell<O>> {
+    pub(crate) fn attach<O: Observer + 'a>(&mut self, observer: O) -> Rc<RefCell<O>> {
         let observer = Rc::new(RefCell::new(observer));
         let handle: Weak<RefCell<O>> = Rc::downgrade(&observer);
         self.0.push(handle);
         observer
     }
 
-    pub fn has_any_seen_enough(&self) -> bool {
+    pub(super) fn has_any_seen_enough(&self) -> bool {
         self.0
             .iter()
             .filter_map(Weak::upgrade)
             .any(|observer| observer.borrow().has_seen_enough())
     }
 
-    pub fn notify(&self, event: Event<'_>) {
+    pub(super) fn notify(&self, event: Event<'_>) {
         for observer in self.0.iter().filter_map(Weak::upgrade) {
             observer.borrow_mut().observe(event);
         }

@@ -16,7 +16,7 @@ pub enum Kept {
 
 impl Kept {
     /// Returns whether the decision at `index` is kept.
-    pub fn contains(&self, index: u64) -> bool {
+    pub(crate) fn contains(&self, index: u64) -> bool {
         match self {
             Kept::All => true,
             Kept::Only(indices) => indices.contains(&index),
@@ -26,7 +26,7 @@ impl Kept {
 
 /// The number of decisions in a run, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DecisionCounts {
+pub(crate) struct DecisionCounts {
     /// The number of client operations. The operations of the workload's final phase, such as final reads, do not
     /// count.
     pub operations: u64,

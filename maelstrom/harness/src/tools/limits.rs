@@ -148,9 +148,9 @@ impl Quota {
     pub(crate) const STATES: Quota = Quota::new(RECORDED_STATES.get(), RECORDED_STATE_BYTES.get());
 
     /// The quota of `logs.jsonl`.
-    pub const LOG: Quota = Quota::new(RECORDED_LOG_LINES.get(), RECORDED_LOG_BYTES.get());
+    pub(crate) const LOG: Quota = Quota::new(RECORDED_LOG_LINES.get(), RECORDED_LOG_BYTES.get());
 
-    pub const fn new(entries: u64, bytes: u64) -> Quota {
+    pub(crate) const fn new(entries: u64, bytes: u64) -> Quota {
         Quota { entries, bytes }
     }
 
@@ -159,7 +159,7 @@ impl Quota {
     }
 
     /// Subtracts one entry of size `bytes` from the quota. Returns `false` if the quota was already exhausted.
-    pub fn try_charge(&mut self, bytes: usize) -> bool {
+    pub(crate) fn try_charge(&mut self, bytes: usize) -> bool {
         if self.is_exhausted() {
             return false;
         }

@@ -64,7 +64,7 @@ impl Stream {
 
     /// Returns `None`, because this platform has no terminals.
     #[cfg(not(unix))]
-    pub fn size(self) -> Option<Size> {
+    fn size(self) -> Option<Size> {
         None
     }
 

@@ -178,7 +178,7 @@ fn crashed_nodes(run: &Run) -> BTreeSet<String> {
 }
 
 /// Returns a run for each of the audit's rules about aimed crashes.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     [Flaw::AcknowledgesAtTwo, Flaw::AcknowledgesAtTwoInSecret]
         .map(|flaw| run(&failing_configuration(flaw), flaw))
         .into()

@@ -239,7 +239,7 @@ fn simulate(flaw: Flaw) -> Run {
 }
 
 /// Returns runs that print this module's kinds of sentences.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     vec![simulate(Flaw::Freezes)]
 }
 

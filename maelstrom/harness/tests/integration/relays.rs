@@ -260,7 +260,7 @@ fn in_each_workload(flaws: &[Flaw]) -> [Run; 5] {
 }
 
 /// Returns runs that print this module's kinds of sentences.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     [[Flaw::Forgets, Flaw::Drops], [Flaw::Forgets, Flaw::Dies]]
         .iter()
         .flat_map(|flaws| in_each_workload(flaws))

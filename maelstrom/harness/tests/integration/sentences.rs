@@ -171,7 +171,7 @@ fn simulate(flaw: Flaw, load: Load) -> Run {
 }
 
 /// Returns runs that print this module's kinds of sentences.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     let load = || Load::of(Kafka).rate(200.0).time_limit(secs(1));
     [
         Flaw::ReplacesCommits,

@@ -360,7 +360,7 @@ const CASES: &[Case] = &[
 ];
 
 /// Returns the record of each case. Its story is the one that replays have tested.
-pub fn records() -> &'static [Record] {
+pub(crate) fn records() -> &'static [Record] {
     static RECORDS: LazyLock<Vec<Record>> =
         LazyLock::new(|| CASES.iter().copied().map(record).collect());
     &RECORDS

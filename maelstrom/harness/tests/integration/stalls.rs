@@ -153,7 +153,7 @@ fn simulate(flaw: Flaw) -> Run {
 }
 
 /// Returns runs that print this module's kinds of sentences.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     [Flaw::Rejects, Flaw::WaitsForever, Flaw::GivesUp]
         .map(simulate)
         .into()

@@ -184,7 +184,7 @@ fn run_transactions(simulation: Simulation) -> Run {
 }
 
 /// Returns runs that print this module's kinds of sentences.
-pub fn audited_runs() -> Vec<Run> {
+pub(crate) fn audited_runs() -> Vec<Run> {
     let simulation = cluster(Flaw::NeverRetries).check_convergence();
     vec![run_transactions(simulation.record_all_messages())]
 }

@@ -38,7 +38,7 @@ enum Flaw {
     HubForwardsToOneLeaf,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::Broadcast,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

@@ -23,7 +23,7 @@ enum Flaw {
     NeverReplies,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::Echo,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

@@ -10,12 +10,12 @@ use eddy_harness::simulation::{Simulation, ms, secs};
 
 thread_local! {
     /// Whether the current test needs every message of its runs. The other tests save that time.
-    pub static RECORDS_MESSAGES: Cell<bool> = const { Cell::new(false) };
+    pub(crate) static RECORDS_MESSAGES: Cell<bool> = const { Cell::new(false) };
 }
 
 /// A combination of network latency and injected faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FaultProfile {
+pub(crate) enum FaultProfile {
     NoFaults,
     /// Latency is exponentially distributed with a mean of 20 ms.
     LowLatency,
@@ -42,7 +42,7 @@ pub enum FaultProfile {
 
 impl FaultProfile {
     /// Adds the latency and the faults of this profile to a simulation.
-    pub fn apply_to(self, simulation: Simulation) -> Simulation {
+    pub(crate) fn apply_to(self, simulation: Simulation) -> Simulation {
         let mut simulation = simulation.latency(self.latency());
         if RECORDS_MESSAGES.get() {
             simulation = simulation.record_all_messages();

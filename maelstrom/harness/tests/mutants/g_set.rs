@@ -31,7 +31,7 @@ enum Flaw {
 }
 
 /// The mutants to test. Each `flaw` string completes the phrase "nodes that ...".
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::GSet,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

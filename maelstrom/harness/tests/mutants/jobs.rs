@@ -38,7 +38,7 @@ enum Flaw {
     WorkerIsNumber,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::Jobs,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

@@ -34,7 +34,7 @@ enum Flaw {
     TermIsString,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::LeaderElection,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

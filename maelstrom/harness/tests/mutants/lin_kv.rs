@@ -40,7 +40,7 @@ enum Bug {
     UnsyncedWrite,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::LinKv,
     |profile, seed| run(Bug::None, profile, seed),
     &[

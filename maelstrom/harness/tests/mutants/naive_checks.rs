@@ -9,7 +9,7 @@ use eddy_harness::simulation::Run;
 
 /// Double-checks a run that the workload's checker has accepted. Returns `Ok` with the reason for accepting the run, or
 /// `Err` with a description of an anomaly that the checker missed.
-pub fn cross_check(run: &Run) -> Result<&'static str, String> {
+pub(crate) fn cross_check(run: &Run) -> Result<&'static str, String> {
     match run.workload() {
         "unique-ids" => check_ids(run),
         "broadcast" => check_elements(run, "broadcast"),

@@ -51,7 +51,7 @@ macro_rules! mutant {
 
 /// The correct shop and its mutants. Each entry has the form `Flaw: "description" => "expected anomaly"`. The
 /// description completes the phrase "nodes that ...".
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::Orders,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

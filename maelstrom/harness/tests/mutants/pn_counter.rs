@@ -39,7 +39,7 @@ enum Flaw {
     ReusesIncarnationName,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::PnCounter,
     |profile, seed| run(Flaw::None, profile, seed),
     &[

@@ -29,10 +29,10 @@ const MAX_SEEDS: u64 = 20;
 const SHRINK_BUDGET: u64 = 20;
 
 /// A function that simulates one node implementation with the given fault profile and seed.
-pub type Scenario = fn(FaultProfile, Seed) -> Run;
+pub(crate) type Scenario = fn(FaultProfile, Seed) -> Run;
 
 /// A node implementation with one deliberate flaw.
-pub struct Mutant {
+pub(crate) struct Mutant {
     /// A description of the flaw, such as "never answer". It completes the phrase "nodes that ...".
     pub flaw: &'static str,
     /// The network and the faults that expose the flaw.
@@ -44,7 +44,7 @@ pub struct Mutant {
 }
 
 /// The mutants of one workload, and their correct version.
-pub struct MutantSuite {
+pub(crate) struct MutantSuite {
     pub workload: &'static dyn Workload,
     pub run_correct_version: Scenario,
     pub mutants: &'static [Mutant],
@@ -52,7 +52,7 @@ pub struct MutantSuite {
 }
 
 impl MutantSuite {
-    pub const fn new(
+    pub(crate) const fn new(
         workload: &'static dyn Workload,
         run_correct_version: Scenario,
         mutants: &'static [Mutant],
@@ -66,7 +66,7 @@ impl MutantSuite {
     }
 
     /// Runs the correct version once under each fault profile that the mutants use.
-    pub fn runs_of_correct_version(&self) -> impl Iterator<Item = Run> {
+    pub(crate) fn runs_of_correct_version(&self) -> impl Iterator<Item = Run> {
         let profiles: BTreeSet<FaultProfile> =
             self.mutants.iter().map(|mutant| mutant.profile).collect();
         profiles
@@ -77,14 +77,14 @@ impl MutantSuite {
     /// Returns, for each mutant, how many seeds were tried until one exposed the flaw. A flaw is exposed when the
     /// checker reports the expected anomaly. If no seed exposes a flaw, that mutant's entry is an error that lists the
     /// anomalies found instead. The result is cached.
-    pub fn seeds_needed(&self) -> &[Result<u64, String>] {
+    pub(crate) fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
     /// Shrinks each mutant's failing run, and counts the events in the explanation of the failure. The function `story`
     /// lists those events. An entry is `None` if `smallest_failing_run` returns `None` for that mutant.
-    pub fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
+    pub(crate) fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
         let runs = (0..self.mutants.len()).map(|index| self.smallest_failing_run(index));
         let event_counts = runs.map(|run| {
             let events = story(&run?);
@@ -107,7 +107,7 @@ impl MutantSuite {
     ///
     /// Panics if the correct version also fails the shrunk test. In that case, the failure would not be caused by the
     /// flaw.
-    pub fn smallest_failing_run(&self, index: usize) -> Option<Run> {
+    pub(crate) fn smallest_failing_run(&self, index: usize) -> Option<Run> {
         let mutant = &self.mutants[index];
         let seed_count = self.seeds_needed()[index].as_ref().ok()?;
         let seed = Seed(seed_count.checked_sub(1)?);
@@ -129,7 +129,7 @@ impl MutantSuite {
     }
 
     /// Asserts that the checker rejects every mutant with the expected anomaly.
-    pub fn assert_mutants_rejected(&self) {
+    pub(crate) fn assert_mutants_rejected(&self) {
         let outcomes = self.mutants.iter().zip(self.seeds_needed());
         let undetected_mutants: Vec<String> = outcomes
             .filter_map(|(mutant, outcome)| {
@@ -148,7 +148,7 @@ impl MutantSuite {
     }
 
     /// Asserts that the correct version passes under every `(fault profile, seed)` pair that was tried on a mutant.
-    pub fn assert_correct_version_accepted(&self) {
+    pub(crate) fn assert_correct_version_accepted(&self) {
         let mut tried_pairs = BTreeSet::new();
         for (mutant, seed_count) in self.mutants.iter().zip(self.seeds_needed()) {
             for seed in 0..*seed_count.as_ref().unwrap_or(&MAX_SEEDS) {

@@ -38,7 +38,7 @@ enum Bug {
     SplitBrain,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::TxnListAppend,
     |profile, seed| run(Bug::None, profile, seed),
     &[

@@ -35,7 +35,7 @@ enum Scheme {
     StaleCounter,
 }
 
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::UniqueIds,
     |profile, seed| run(Scheme::IncarnationAndCounter, profile, seed),
     &[

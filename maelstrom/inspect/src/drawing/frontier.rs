@@ -121,17 +121,6 @@ pub struct Limit {
     pub latencies: Vec<f64>,
 }
 
-impl Span {
-    /// Creates a span whose minimum, median and maximum all equal `value`.
-    pub fn at(value: f64) -> Span {
-        Span {
-            low: value,
-            median: value,
-            high: value,
-        }
-    }
-}
-
 impl Kind {
     const ALL: [Kind; 4] = [Kind::Own, Kind::Solution, Kind::Step, Kind::Published];
 

@@ -13,12 +13,12 @@ pub(super) struct Point {
 }
 
 impl Point {
-    pub fn new(x: f64, y: f64) -> Point {
+    pub(super) fn new(x: f64, y: f64) -> Point {
         Point { x, y }
     }
 
     /// Returns the point that lies `fraction` of the way from `self` to `other`.
-    pub fn interpolate(self, other: Point, fraction: f64) -> Point {
+    pub(super) fn interpolate(self, other: Point, fraction: f64) -> Point {
         Point {
             x: self.x + (other.x - self.x) * fraction,
             y: self.y + (other.y - self.y) * fraction,
@@ -99,7 +99,7 @@ impl Pen<'_> {
     /// Calls `draw_shapes` inside an SVG group, so that the web page can highlight the shapes together. An anomaly is
     /// explained as a list of events, and the group illustrates the event at index `event`. `tone` selects the group's
     /// color and style.
-    pub fn event_group(
+    pub(super) fn event_group(
         &mut self,
         event: usize,
         tone: Tone,
@@ -115,7 +115,7 @@ impl Pen<'_> {
 
     /// Draws text centered on `position`. If `class` includes the CSS class `start` or `end`, the text instead starts
     /// or ends at `position`.
-    pub fn text(&mut self, class: &str, position: impl Into<Point>, text: &str) {
+    pub(super) fn text(&mut self, class: &str, position: impl Into<Point>, text: &str) {
         let position = position.into();
         self.svg.text(
             class,
@@ -124,14 +124,20 @@ impl Pen<'_> {
         );
     }
 
-    pub fn line(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>) {
+    pub(super) fn line(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>) {
         let from = from.into();
         let to = to.into();
         self.svg.line(class, (from.x, from.y), (to.x, to.y));
     }
 
     /// Draws a rectangle between two opposite corners. `radius` is the corner radius, in pixels.
-    pub fn rect(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>, radius: f64) {
+    pub(super) fn rect(
+        &mut self,
+        class: &str,
+        from: impl Into<Point>,
+        to: impl Into<Point>,
+        radius: f64,
+    ) {
         let from = from.into();
         let to = to.into();
         self.svg
@@ -139,7 +145,7 @@ impl Pen<'_> {
     }
 
     /// Draws a *pill*, which is a rounded box that holds one or more lines of text.
-    pub fn pill(&mut self, class: &str, center: Point, lines: &[String]) {
+    pub(super) fn pill(&mut self, class: &str, center: Point, lines: &[String]) {
         let (width, height) = self.pill_size(lines);
         let corner = |sign: f64| {
             Point::new(
@@ -156,19 +162,19 @@ impl Pen<'_> {
     }
 
     /// Draws a small label, such as a message's payload or a value that a read missed.
-    pub fn badge(&mut self, center: Point, label: &str) {
+    pub(super) fn badge(&mut self, center: Point, label: &str) {
         self.pill("token", center, &[label.to_owned()]);
     }
 
     /// Returns the width and height of the pill that holds `lines`.
-    pub fn pill_size(&self, lines: &[String]) -> (f64, f64) {
+    pub(super) fn pill_size(&self, lines: &[String]) -> (f64, f64) {
         let widths = lines.iter().map(|line| text_width(line, self.font_size));
         let width = widths.fold(0.0, f64::max) + self.font_size * 1.1;
         (width, lines.len() as f64 * (self.font_size + 3.0) + 10.0)
     }
 
     /// Draws a polyline through `points`, with an arrowhead at the last point.
-    pub fn arrow_path(&mut self, points: &[(f64, f64)]) {
+    pub(super) fn arrow_path(&mut self, points: &[(f64, f64)]) {
         for pair in points.windows(2) {
             if pair[1] == points[points.len() - 1] {
                 self.svg.arrow("arrow", pair[0], pair[1]);
@@ -179,7 +185,7 @@ impl Pen<'_> {
     }
 
     /// Draws the "≠" symbol that marks a contradiction.
-    pub fn contradiction_symbol(&mut self, center: Point) {
+    pub(super) fn contradiction_symbol(&mut self, center: Point) {
         let radius = self.font_size * 0.85;
         let corner = |sign: f64| Point::new(center.x + sign * radius, center.y + sign * radius);
         self.rect("clash-sign", corner(-1.0), corner(1.0), radius);

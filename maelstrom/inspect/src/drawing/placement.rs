@@ -60,7 +60,7 @@ pub(super) struct Placement<'a> {
 
 impl<'a> Placement<'a> {
     /// Lays out a timeline.
-    pub fn new(timeline: &'a Timeline, layout: Layout) -> Placement<'a> {
+    pub(super) fn new(timeline: &'a Timeline, layout: Layout) -> Placement<'a> {
         let lane_count = timeline.lanes.len().max(1) as f64;
         let lane_spacing = layout.wide_or_narrow(88.0, (300.0 / lane_count).max(84.0));
         let marks = timeline.marks.iter();
@@ -90,7 +90,7 @@ impl<'a> Placement<'a> {
     }
 
     /// Returns the width and the height of the picture.
-    pub fn size(&self) -> (f64, f64) {
+    pub(super) fn size(&self) -> (f64, f64) {
         // `across(n)` is the position of lane `n`, measured perpendicular to the time axis.
         let lanes_extent =
             self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
@@ -185,7 +185,7 @@ impl<'a> Placement<'a> {
     }
 
     /// Returns how far the marks that start in a column reach before and after it.
-    pub fn extent(&self, column: usize) -> [f64; 2] {
+    pub(super) fn extent(&self, column: usize) -> [f64; 2] {
         let labeled = self
             .marks
             .iter()
@@ -231,7 +231,7 @@ impl<'a> Placement<'a> {
     }
 
     /// Splits a label into lines that fit the layout.
-    pub fn label_lines(&self, label: &str) -> Vec<String> {
+    pub(super) fn label_lines(&self, label: &str) -> Vec<String> {
         match self.layout {
             Layout::Wide => vec![label.to_owned()],
             Layout::Narrow => wrap(label, 14.0, self.lanes.pitch - 20.0),
@@ -240,7 +240,7 @@ impl<'a> Placement<'a> {
 
     /// Returns a point near `lane`. `position` is measured along the time axis, and `offset` is the sideways distance
     /// from the lane.
-    pub fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
+    pub(super) fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
         self.lanes
             .point(position, self.lanes.across(lane) + offset)
             .into()
@@ -248,7 +248,7 @@ impl<'a> Placement<'a> {
 
     /// Returns the position of `column` along the time axis. If `column` is `None`, returns a position near the end of
     /// the lanes.
-    pub fn position_or_end(&self, column: Option<usize>) -> f64 {
+    pub(super) fn position_or_end(&self, column: Option<usize>) -> f64 {
         column.map_or(self.end - 8.0, |column| self.column_positions[column])
     }
 }

@@ -58,7 +58,7 @@ impl Lanes {
     }
 
     /// Converts the components `along` and `across` into `(x, y)` coordinates.
-    pub fn point(&self, along: f64, across: f64) -> (f64, f64) {
+    pub(super) fn point(&self, along: f64, across: f64) -> (f64, f64) {
         match self.time {
             TimeAxis::Right => (along, across),
             TimeAxis::Down => (across, along),

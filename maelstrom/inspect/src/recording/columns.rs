@@ -26,7 +26,7 @@ const MAX_EVIDENCE_CHARS: usize = 20_000;
 const ABSENT: i64 = -1;
 
 /// The messages as columns of numbers, which are computed lazily during serialization.
-pub struct MessageColumns<'a> {
+pub(super) struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
     /// The *display position* of each endpoint (client, node or service). Reports list the endpoints in the order of
     /// these positions.

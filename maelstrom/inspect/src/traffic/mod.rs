@@ -168,7 +168,7 @@ impl Traffic {
     }
 
     /// Returns `count` as a fraction of all messages.
-    pub fn share(&self, count: usize) -> f64 {
+    fn share(&self, count: usize) -> f64 {
         count as f64 / self.messages.max(1) as f64
     }
 

@@ -27,7 +27,7 @@ pub struct ValueStats {
     /// The number of values that clients added.
     pub values: usize,
     /// The number of values that clients added per second.
-    pub per_second: f64,
+    pub(super) per_second: f64,
     /// The number of values that had not reached every node when the messages end. A value has
     /// reached a node if the node received it or returned it in a read.
     pub incomplete: usize,

@@ -37,7 +37,7 @@ pub(super) struct TracedValues {
 
 impl TracedValues {
     /// Finds the values in each message between nodes. Returns `Ok(None)` if the clients added no values.
-    pub fn from_messages(
+    pub(super) fn from_messages(
         workload: Decoder<'_>,
         table: &MessageTable,
         messages: &[Message<'_>],
@@ -80,7 +80,7 @@ impl TracedValues {
     }
 
     /// Returns whether there was a sighting of `value` on `node`.
-    pub fn has_sighting(&self, node: usize, value: i64) -> bool {
+    pub(super) fn has_sighting(&self, node: usize, value: i64) -> bool {
         self.sightings.contains_key(&(node, value))
     }
 

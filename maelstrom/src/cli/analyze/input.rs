@@ -38,7 +38,7 @@ pub(super) struct Input {
 impl Input {
     /// Finds the history that `options` selects, and determines its workload. `workbench` lists the available
     /// workloads.
-    pub fn find(options: &AnalyzeOptions, workbench: &Workbench) -> Result<Input, String> {
+    pub(super) fn find(options: &AnalyzeOptions, workbench: &Workbench) -> Result<Input, String> {
         let path = resolve_path(options)?;
         let run = path.is_dir().then(|| RunDirectory::open(&path));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -93,7 +93,7 @@ impl Input {
     }
 
     /// Reads the history. It is empty if a Maelstrom run has only its results.
-    pub fn history(&self) -> anyhow::Result<History> {
+    pub(super) fn history(&self) -> anyhow::Result<History> {
         match self.source() {
             Source::Run(run) if !run.has_history() => Ok(History::default()),
             Source::Run(run) => run.history(),
@@ -108,7 +108,7 @@ impl Input {
     }
 
     /// Returns where the history comes from.
-    pub fn source(&self) -> Source<'_> {
+    pub(super) fn source(&self) -> Source<'_> {
         match (&self.run, &self.source_run) {
             (Some(run), _) => Source::Run(run),
             (None, Some(run)) => Source::FileIn(run),
@@ -117,7 +117,7 @@ impl Input {
     }
 
     /// Returns a one-line description of the input.
-    pub fn description(&self) -> String {
+    pub(super) fn description(&self) -> String {
         let display_path = self.path.display();
         match &self.record {
             Some(record) => format!(

@@ -122,7 +122,7 @@ fn mapping_parser(setter: Setter, example: &'static str) -> ValueParser {
 
 impl FormatOptions {
     /// Reads a history from `file`, or from standard input if `file` is `-`.
-    pub fn read(&self, file: &Path) -> Result<Transcript> {
+    pub(super) fn read(&self, file: &Path) -> Result<Transcript> {
         let mut dialect = Dialect::default();
         let mappings: [(&str, &[Mapping], Setter); 4] = [
             ("--field", &self.field, Dialect::set_field),
@@ -151,7 +151,7 @@ impl FormatOptions {
 
     /// Returns the format options that the checker must apply, because they depend on the model. The `read` method
     /// applies all other format options while it parses the file.
-    pub fn checker_options(&self) -> Options<'static> {
+    pub(super) fn checker_options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {
             KeyLocation::Field => Keys::Field,

@@ -132,7 +132,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    pub fn start(options: &CheckOptions) -> Result<Worker> {
+    pub(super) fn start(options: &CheckOptions) -> Result<Worker> {
         let start_time = Instant::now();
         let (sender, reports) = mpsc::channel();
         let thread_options = options.clone();
@@ -149,7 +149,7 @@ impl Worker {
 
     /// Waits for the outcome of the file at `file_index`. If the timeout expires first, returns an outcome based on the
     /// progress reports so far.
-    pub fn wait_for_outcome(&self, file_index: usize) -> FileOutcome {
+    pub(super) fn wait_for_outcome(&self, file_index: usize) -> FileOutcome {
         let mut progress = Progress::default();
         loop {
             let time_left = self.timeout.saturating_sub(self.start_time.elapsed());

@@ -22,7 +22,7 @@ pub(super) struct Container {
 
 impl Container {
     /// Returns `None` unless the script started Eddy.
-    pub fn from_environment() -> Option<Container> {
+    pub(super) fn from_environment() -> Option<Container> {
         Some(Container {
             is_host_linux: env::var("EDDY_HOST_SYSTEM").ok()? == "Linux",
             engine: env::var("EDDY_ENGINE").ok()?,
@@ -31,7 +31,7 @@ impl Container {
     }
 
     /// Replaces the commands of a starter if their program could not run in this container.
-    pub fn adapt(&self, language: Language, starter: &mut Starter) {
+    pub(super) fn adapt(&self, language: Language, starter: &mut Starter) {
         starter.setup_commands = match language {
             Language::Go if !self.is_host_linux => {
                 vec![format!(

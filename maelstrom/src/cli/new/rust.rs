@@ -15,7 +15,7 @@ pub(super) enum Source {
 impl Source {
     /// Parses `argument`, the value of `--glomers`. If the option was not given, returns the repository from which this
     /// Eddy binary was built.
-    pub fn find(argument: Option<&str>) -> Result<Source, String> {
+    pub(super) fn find(argument: Option<&str>) -> Result<Source, String> {
         match argument {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
             Some(directory) => Source::existing_clone(Path::new(directory)).ok_or_else(|| {

@@ -22,7 +22,7 @@ struct LastOperation {
 }
 
 impl RegisterTracker {
-    pub fn new(workload: AnyWorkload) -> RegisterTracker {
+    pub(super) fn new(workload: AnyWorkload) -> RegisterTracker {
         RegisterTracker {
             workload,
             last_operations: BTreeMap::new(),

@@ -28,7 +28,7 @@ pub(super) struct SetTracker {
 }
 
 impl SetTracker {
-    pub fn new(workload: AnyWorkload) -> SetTracker {
+    pub(super) fn new(workload: AnyWorkload) -> SetTracker {
         SetTracker {
             workload,
             acknowledged: Vec::new(),
@@ -93,7 +93,7 @@ pub(super) struct CounterTracker {
 }
 
 impl CounterTracker {
-    pub fn new(workload: AnyWorkload) -> CounterTracker {
+    pub(super) fn new(workload: AnyWorkload) -> CounterTracker {
         CounterTracker {
             workload,
             total: 0,

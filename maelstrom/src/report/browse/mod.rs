@@ -29,7 +29,7 @@ use crate::spec::official_tests;
 const IMAGE_STYLE: &str = "img { max-width: 100%; background: white }";
 
 /// A website for browsing a store.
-pub struct StoreBrowser {
+pub(crate) struct StoreBrowser {
     root: PathBuf,
     allowed_hosts: Hosts,
     run_cache: RunCache,
@@ -41,7 +41,7 @@ impl StoreBrowser {
     /// # Errors
     ///
     /// Returns an error if the directory does not exist.
-    pub fn open(root: &Path, allowed_hosts: Hosts) -> Result<StoreBrowser> {
+    pub(crate) fn open(root: &Path, allowed_hosts: Hosts) -> Result<StoreBrowser> {
         let root = root
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;

@@ -29,7 +29,7 @@ pub(super) struct ListedRun {
 
 impl ListedRun {
     /// Reads the run that is saved in `directory`. Returns `None` if the directory does not hold a run.
-    pub fn read(root: &Path, directory: &Path) -> Option<ListedRun> {
+    pub(super) fn read(root: &Path, directory: &Path) -> Option<ListedRun> {
         let path = directory.strip_prefix(root).ok()?;
         let path_without_prefix = path.strip_prefix(MAELSTROM_STORE).unwrap_or(path);
         if path_without_prefix.iter().count() != 2 || !is_run(directory) {
@@ -42,23 +42,23 @@ impl ListedRun {
     }
 
     /// Returns the run's `--label`, if it has one.
-    pub fn label(&self) -> Option<&str> {
+    pub(super) fn label(&self) -> Option<&str> {
         self.stored.record.as_ref()?.label.as_deref()
     }
 
     /// Returns the run's one-line description, without the leading seed. For example, `seed 7: echo` becomes `echo`.
-    pub fn description(&self) -> &str {
+    pub(super) fn description(&self) -> &str {
         let record = self.stored.record.as_ref();
         record.map_or("", |record| description_without_seed(&record.description))
     }
 
     /// Returns the directory name, which is the run's start time.
-    pub fn directory_name(&self) -> &str {
+    pub(super) fn directory_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
     /// Returns the start time in the form `2026-11-25 12:55:24`.
-    pub fn formatted_start_time(&self) -> String {
+    pub(super) fn formatted_start_time(&self) -> String {
         let digits = self.directory_name().get(..TIME_CHARS).unwrap_or_default();
         match DateTime::strptime("%Y%m%dT%H%M%S", digits) {
             Ok(time) => time.strftime("%Y-%m-%d %H:%M:%S").to_string(),
@@ -81,7 +81,7 @@ pub(super) struct RunCache {
 
 impl RunCache {
     /// Returns all runs, newest first.
-    pub fn read_all(&self, root: &Path) -> Vec<ListedRun> {
+    pub(super) fn read_all(&self, root: &Path) -> Vec<ListedRun> {
         let mut cache = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         let mut runs = Vec::new();
         for directory in find_runs(root) {

@@ -31,7 +31,7 @@ impl Advice {
         }
     }
 
-    pub fn to_text(&self) -> String {
+    pub(super) fn to_text(&self) -> String {
         let text = format!(
             "{}\n  {}",
             wrap_text(&self.instruction, ""),

@@ -38,7 +38,7 @@ const QUIET_RUNS_MIN: usize = 3;
 
 /// The runs of one build.
 #[derive(Clone, Debug)]
-pub struct Build {
+pub(crate) struct Build {
     /// The name of the build's column.
     pub(super) label: String,
     /// The runs, of which there is at least one. A simulated seed appears only once.
@@ -248,7 +248,7 @@ impl Build {
     }
 
     /// Returns the worst value of a metric in the runs with `seeds`, or else in all runs.
-    pub fn worst(&self, metric: &Metric, seeds: &[u64]) -> Option<f64> {
+    pub(crate) fn worst(&self, metric: &Metric, seeds: &[u64]) -> Option<f64> {
         let runs = self
             .runs_with_seeds(seeds)
             .unwrap_or_else(|| self.counted_runs().collect());
@@ -263,7 +263,7 @@ impl Build {
     }
 
     /// Formats the [worst](Build::worst) value of a metric.
-    pub fn format_worst(&self, metric: &Metric, seeds: &[u64]) -> String {
+    pub(crate) fn format_worst(&self, metric: &Metric, seeds: &[u64]) -> String {
         if self.is_never(metric) {
             NEVER.to_owned()
         } else {

@@ -13,7 +13,7 @@ use crate::results::{Bench, Latencies, Latency, Metric};
 
 /// A difference by this factor is *large*. The factor is a convention, and has no error rate. It replaces the interval
 /// if the runs [agree](runs_agree), and limits how much of a difference is blamed on the machine.
-pub const LARGE_FACTOR: f64 = 2.0;
+pub(super) const LARGE_FACTOR: f64 = 2.0;
 
 /// A large difference in latency also exceeds this, by convention, because a short latency easily doubles.
 const LARGE_LATENCY_MS: f64 = 100.0;
@@ -83,12 +83,12 @@ pub(super) struct Change {
 }
 
 impl<'a> Contrast<'a> {
-    pub fn builds(self) -> [&'a Build; 2] {
+    pub(super) fn builds(self) -> [&'a Build; 2] {
         [self.baseline, self.build]
     }
 
     /// Returns the number of runs of the build that has fewer.
-    pub fn run_count(self) -> usize {
+    pub(super) fn run_count(self) -> usize {
         self.baseline.run_count().min(self.build.run_count())
     }
 
@@ -97,23 +97,23 @@ impl<'a> Contrast<'a> {
     }
 
     /// Returns whether the builds were simulated with the same seeds, and therefore the same requests and faults.
-    pub fn is_paired(self) -> bool {
+    pub(super) fn is_paired(self) -> bool {
         self.is_simulated() && self.baseline.seeds() == self.build.seeds()
     }
 
-    pub fn has_unequal_faults(self) -> bool {
+    pub(super) fn has_unequal_faults(self) -> bool {
         let [before, after] = self.builds().map(|build| &build.record().faults);
         let has_unpaired_faults = !before.is_empty() && !self.is_paired();
         before != after || has_unpaired_faults
     }
 
     /// Returns whether the machine was overloaded in any run.
-    pub fn has_overload(self) -> bool {
+    fn has_overload(self) -> bool {
         self.baseline.overload().is_some() || self.build.overload().is_some()
     }
 
     /// Returns the changes in these metrics, or none if a build failed too often.
-    pub fn changes(self, metrics: &[Metric]) -> impl Iterator<Item = Change> {
+    pub(super) fn changes(self, metrics: &[Metric]) -> impl Iterator<Item = Change> {
         metrics
             .iter()
             .filter(move |_| self.builds().into_iter().all(Build::is_comparable))
@@ -121,7 +121,7 @@ impl<'a> Contrast<'a> {
     }
 
     /// Returns `None` if either build has no value of the metric.
-    pub fn change(self, metric: &Metric) -> Option<Change> {
+    pub(super) fn change(self, metric: &Metric) -> Option<Change> {
         let values = self.builds().map(|build| build.values(metric));
         let [before, after] = &values;
         let run_count = before.len().min(after.len());
@@ -162,7 +162,7 @@ impl<'a> Contrast<'a> {
     }
 
     /// Returns the likeliest reason why `change` is not settled.
-    pub fn doubt(self, change: &Change) -> Doubt {
+    pub(super) fn doubt(self, change: &Change) -> Doubt {
         let may_be_chance = change.difference.abs() <= change.chance_effect;
         let may_be_machine = change.machine_effect > change.margin().unwrap_or(change.threshold());
         if may_be_chance && self.has_unequal_faults() {
@@ -177,7 +177,7 @@ impl<'a> Contrast<'a> {
     }
 
     /// Returns whether the clients fell well short of the requested rate in any run.
-    pub fn has_low_rate(self) -> bool {
+    pub(super) fn has_low_rate(self) -> bool {
         self.baseline.low_rate().is_some() || self.build.low_rate().is_some()
     }
 
@@ -220,7 +220,7 @@ impl<'a> Contrast<'a> {
 
 impl Change {
     /// Returns the largest difference that does not matter, by convention. The manual and the legend state these.
-    pub fn threshold(&self) -> f64 {
+    pub(super) fn threshold(&self) -> f64 {
         match &self.metric {
             metric if is_latency(metric) => (0.05 * self.baseline).max(1.0),
             Metric::Ok => 0.01 * self.baseline,
@@ -229,18 +229,18 @@ impl Change {
     }
 
     /// Returns half the width of the confidence interval, or `None` if a build has only one run.
-    pub fn margin(&self) -> Option<f64> {
+    pub(super) fn margin(&self) -> Option<f64> {
         self.interval.map(|interval| interval.margin)
     }
 
     /// Returns the margin, unless it would seem to contradict a change that rests on the ratio.
-    pub fn shown_margin(&self) -> Option<f64> {
+    pub(super) fn shown_margin(&self) -> Option<f64> {
         let is_change = matches!(self.trend(), Trend::Lower | Trend::Higher);
         self.margin()
             .filter(|margin| !is_change || *margin < self.difference.abs())
     }
 
-    pub fn trend(&self) -> Trend {
+    pub(super) fn trend(&self) -> Trend {
         let size = self.difference.abs();
         let threshold = self.threshold();
         let margin = self.margin().unwrap_or(f64::INFINITY);
@@ -256,13 +256,13 @@ impl Change {
     }
 
     /// Returns the factor by which the number of runs must grow to settle this metric, if the margin is known.
-    pub fn shortage(&self) -> Option<f64> {
+    pub(super) fn shortage(&self) -> Option<f64> {
         let clear_difference = CLEAR_STANDARD_ERRORS * self.interval?.standard_error;
         Some((clear_difference / self.difference.abs().max(self.threshold())).powi(2))
     }
 
     /// Converts an amount to a percentage of the baseline. Returns `None` if the baseline is zero.
-    pub fn percent(&self, amount: f64) -> Option<f64> {
+    pub(super) fn percent(&self, amount: f64) -> Option<f64> {
         (self.baseline != 0.0).then(|| 100.0 * amount / self.baseline.abs())
     }
 }

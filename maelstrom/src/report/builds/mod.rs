@@ -26,8 +26,8 @@ use crate::spec::SuiteTag;
 use crate::stored::{Measurement, Subject, finished_runs};
 use crate::suite::Suite;
 
-pub use self::names::find_run_by_name;
-pub use self::sides::{NamedRun, similar_runs};
+pub(crate) use self::names::find_run_by_name;
+pub(crate) use self::sides::{NamedRun, similar_runs};
 
 const PREVIOUS: &str = "previous";
 const LATEST: &str = "latest";
@@ -50,7 +50,7 @@ enum Selection {
 
 /// A comparison of one or more builds with the first.
 #[derive(Clone, Debug)]
-pub struct BuildComparison {
+pub(crate) struct BuildComparison {
     builds: Vec<Build>,
     selection: Selection,
     /// Remarks on runs that were left out of the comparison.
@@ -83,7 +83,7 @@ impl BuildComparison {
     ///
     /// Returns a message if the workloads differ, if a run is on both sides, or if the runs of a side cannot be
     /// averaged.
-    pub fn of_sides(sides: &[Vec<NamedRun>; 2]) -> Result<BuildComparison, String> {
+    pub(crate) fn of_sides(sides: &[Vec<NamedRun>; 2]) -> Result<BuildComparison, String> {
         require_one_workload(sides.iter().flatten().map(Input::read))
             .map_err(|error| error.to_string())?;
         let builds = sides::of_choice(sides)?;
@@ -92,13 +92,16 @@ impl BuildComparison {
 
     /// Compares the latest build of `subject` with the previous one on the same harness, if there is one. Returns
     /// `None` if no run has finished.
-    pub fn of_latest_builds(store: &Path, subject: &Subject) -> Option<BuildComparison> {
+    pub(crate) fn of_latest_builds(store: &Path, subject: &Subject) -> Option<BuildComparison> {
         let builds = candidate_builds(store, |_, record, tags| subject.includes(record, tags));
         BuildComparison::from_newest_first(builds)
     }
 
     /// Compares the latest build of each test. Returns the name of a test if it has no finished run.
-    pub fn of_tests<'a>(store: &Path, names: &[&'a str]) -> Result<BuildComparison, &'a str> {
+    pub(crate) fn of_tests<'a>(
+        store: &Path,
+        names: &[&'a str],
+    ) -> Result<BuildComparison, &'a str> {
         let latest_build = |name: &&'a str| {
             let subject = Subject::Test((*name).to_owned());
             let runs = finished_runs(store, &|_, record, tags| subject.includes(record, tags));
@@ -117,7 +120,7 @@ impl BuildComparison {
 
     /// Compares the build that has just produced `result` with the previous build under the same options. Returns
     /// `None` if there is no such build. Our solutions are not earlier builds of a user's program.
-    pub fn of_result(store: &Path, result: &SuiteResult) -> Option<BuildComparison> {
+    pub(crate) fn of_result(store: &Path, result: &SuiteResult) -> Option<BuildComparison> {
         let directory = result.runs.first()?.directory.as_ref()?;
         let subject = Subject::Test(result.suite.name.clone());
         let mut builds = candidate_builds(store, |bench, record, tags| {
@@ -187,12 +190,12 @@ impl BuildComparison {
     }
 
     /// Returns the build with which the others are compared.
-    pub fn baseline(&self) -> &Build {
+    pub(crate) fn baseline(&self) -> &Build {
         &self.builds[0]
     }
 
     /// Returns a stored run of the build that has this label, such as `previous`.
-    pub fn run_of_build(&self, label: &str) -> Option<PathBuf> {
+    pub(crate) fn run_of_build(&self, label: &str) -> Option<PathBuf> {
         let build = self.builds.iter().find(|build| build.label == label)?;
         build.examples().into_iter().next()
     }
@@ -263,7 +266,7 @@ impl BuildComparison {
     }
 
     /// Returns whether the change has helped, in a sentence or two for each build but the baseline.
-    pub fn answer(&self) -> String {
+    pub(super) fn answer(&self) -> String {
         let metrics = self.metrics();
         let answers: Vec<String> = self
             .contrasts()

@@ -9,7 +9,7 @@ use crate::stored::{find_runs, finished_runs};
 
 /// Returns the newest run in `store` whose time, label or program is `name`. For the time of a
 /// build, returns any stored run of that build.
-pub fn find_run_by_name(store: &Path, name: &str) -> Option<PathBuf> {
+pub(crate) fn find_run_by_name(store: &Path, name: &str) -> Option<PathBuf> {
     let has_name = |run: &PathBuf| {
         let record = RunDirectory::open(run).record().ok().flatten();
         run.file_name().is_some_and(|time| time == name)

@@ -17,7 +17,7 @@ use crate::table::{Table, align_columns, wrap_text};
 
 impl BuildComparison {
     /// Returns the answer and the command that settles it, for the result of a test.
-    pub fn to_summary(&self) -> String {
+    pub(crate) fn to_summary(&self) -> String {
         let has_several_runs = self.builds.iter().any(|build| build.run_count() > 1);
         let mut lines = Vec::new();
         if self.baseline().is_comparable() {
@@ -42,7 +42,7 @@ impl BuildComparison {
     }
 
     /// Returns the answer, followed by the builds, their metrics and the caveats.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let descriptions: Vec<Vec<String>> = self
             .builds
             .iter()

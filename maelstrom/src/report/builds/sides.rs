@@ -17,7 +17,7 @@ use crate::stored::{
 
 /// A stored run, and the name by which the user referred to it.
 #[derive(Clone, Debug)]
-pub struct NamedRun {
+pub(crate) struct NamedRun {
     /// The run's own path, or the store, test or build that the run stands for.
     pub name: PathBuf,
     pub path: PathBuf,
@@ -157,7 +157,7 @@ fn conflict(a: &Build, b: &Build) -> Option<String> {
 
 /// Returns the runs in the directory of `run` that may be of its build, oldest first: those with
 /// the same command and options, and without a version. Returns none if `run` has a version.
-pub fn similar_runs(run: &Path) -> Vec<PathBuf> {
+pub(crate) fn similar_runs(run: &Path) -> Vec<PathBuf> {
     let identity = |path: &Path| {
         let record = read_record(&RunDirectory::open(path)).ok()??;
         let options = options_of(&record);

@@ -11,7 +11,7 @@
 //! explains almost all of the spread, and there its standard error is tiny.
 
 /// An interval contains the true difference with at least this probability.
-pub const CONFIDENCE_PERCENT: u32 = 99;
+pub(super) const CONFIDENCE_PERCENT: u32 = 99;
 
 /// The degrees of freedom for which critical values are listed.
 const DEGREES: [f64; 8] = [1.0, 2.0, 3.0, 4.0, 5.0, 10.0, 30.0, f64::INFINITY];
@@ -22,7 +22,7 @@ const PAIRED_CRITICAL_VALUES: [f64; 8] = [636.6, 31.60, 12.92, 8.610, 6.869, 4.5
 
 /// The uncertainty of a difference between two means.
 #[derive(Clone, Copy, Debug)]
-pub struct Interval {
+pub(super) struct Interval {
     pub standard_error: f64,
     /// Half the width of the confidence interval.
     pub margin: f64,
@@ -30,7 +30,7 @@ pub struct Interval {
 
 impl Interval {
     /// Returns `None` if a sample has fewer than two values. Paired samples have the same length.
-    pub fn new([before, after]: &[Vec<f64>; 2], is_paired: bool) -> Option<Interval> {
+    pub(super) fn new([before, after]: &[Vec<f64>; 2], is_paired: bool) -> Option<Interval> {
         if before.len().min(after.len()) < 2 {
             return None;
         }
@@ -77,12 +77,12 @@ impl Interval {
 }
 
 /// Returns the arithmetic mean, or NaN if there are no values.
-pub fn mean(values: &[f64]) -> f64 {
+pub(super) fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
 /// Returns the sample variance, or NaN if there are fewer than two values.
-pub fn variance(values: &[f64]) -> f64 {
+pub(super) fn variance(values: &[f64]) -> f64 {
     sum_of_squares(values) / (values.len() as f64 - 1.0)
 }
 

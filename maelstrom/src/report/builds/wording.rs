@@ -22,7 +22,7 @@ const SHORT_LATENCY_MS: f64 = 20.0;
 impl Contrast<'_> {
     /// Returns the answer in words: how the metrics have changed, and whether a build has failed or
     /// missed a limit.
-    pub fn answer(self, metrics: &[Metric]) -> String {
+    pub(super) fn answer(self, metrics: &[Metric]) -> String {
         let mut sentences = self.metric_sentences(metrics);
         if sentences.is_empty() {
             sentences.push("too few runs passed to compare the metrics".to_owned());
@@ -124,7 +124,7 @@ impl Contrast<'_> {
     }
 
     /// States the request rates, unless they differ only by chance.
-    pub fn rate_sentence(self) -> Option<String> {
+    pub(super) fn rate_sentence(self) -> Option<String> {
         if !self.builds().into_iter().all(Build::has_known_test) {
             return None;
         }
@@ -137,7 +137,7 @@ impl Contrast<'_> {
     }
 
     /// Says what distinguishes two builds of one command, unless only its files do.
-    pub fn note_on_versions(self) -> Option<String> {
+    pub(super) fn note_on_versions(self) -> Option<String> {
         let names = list(self.builds().map(Build::name));
         if !self.baseline.looks_like(self.build) {
             let before = self.baseline.record().program_stamp.as_deref()?;
@@ -158,7 +158,7 @@ impl Contrast<'_> {
     }
 
     /// Returns the differences between the builds' runs that the programs do not explain.
-    pub fn caveats(self) -> Vec<String> {
+    fn caveats(self) -> Vec<String> {
         let baseline = self.baseline;
         let build = self.build;
         let mut caveats = Vec::from_iter(self.note_on_versions());
@@ -306,7 +306,7 @@ impl Change {
     }
 
     /// Returns the change for a table, such as "-12.0 % ± 1.5 %".
-    pub fn cell(&self) -> String {
+    pub(super) fn cell(&self) -> String {
         let margin = self
             .shown_margin()
             .map(|margin| format!(" ± {}", self.amount(margin, 1)));
@@ -323,7 +323,7 @@ impl Change {
 
 impl Build {
     /// Returns a phrase such as "failed 9 of 10 runs", if any run failed or aborted.
-    pub fn failure(&self) -> Option<String> {
+    pub(crate) fn failure(&self) -> Option<String> {
         let failures: Vec<_> = self.runs.iter().filter(|run| run.has_failed()).collect();
         let has_verdict = failures.iter().any(|run| !run.metrics.is_empty());
         let verb = if has_verdict { "failed" } else { "aborted in" };
@@ -357,7 +357,7 @@ impl Build {
     }
 
     /// Returns the result of the runs, for a table.
-    pub fn result(&self) -> String {
+    pub(crate) fn result(&self) -> String {
         let result = match self.problem() {
             Some(_) => "misses limits",
             None if self.sample.is_empty() => "unfinished",
@@ -367,7 +367,7 @@ impl Build {
     }
 
     /// Returns a note if [`Build::worst`] covers other runs than a result with these seeds and this many runs.
-    pub fn note_on_other_runs(&self, seeds: &[u64], run_count: usize) -> Option<String> {
+    pub(crate) fn note_on_other_runs(&self, seeds: &[u64], run_count: usize) -> Option<String> {
         let runs = counted(self.runs.len(), "run");
         if self.bench() == Bench::Simulated {
             let note = "The previous build did not run all of these seeds.";

@@ -47,7 +47,7 @@ const NO_DETAILS_NOTE: &str =
 
 /// A comparison of runs of one workload, which may use different programs and options.
 #[derive(Clone, Debug)]
-pub struct Comparison {
+pub(crate) struct Comparison {
     /// The comparison of the builds that the runs belong to.
     pub builds: BuildComparison,
     /// The sections, in display order.
@@ -60,7 +60,7 @@ pub struct Comparison {
 
 /// A section of a comparison, such as the metrics.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Section {
+pub(crate) struct Section {
     /// The title.
     pub title: &'static str,
     /// The rows. The options section lists only differences, so it is empty if all recorded options are the same.
@@ -71,7 +71,7 @@ pub struct Section {
 
 /// One property and its value in each run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ComparedRow {
+pub(crate) struct ComparedRow {
     /// The name of the property.
     pub name: String,
     /// The name in a table. That of a latency says which one it is, whereas scripts rely on `name`.
@@ -161,7 +161,7 @@ impl Comparison {
     ///
     /// Returns an error if a directory does not contain a run, if a file cannot be read, or if the workloads differ. The
     /// error includes the path.
-    pub fn from_runs(paths: &[PathBuf]) -> Result<Comparison> {
+    pub(super) fn from_runs(paths: &[PathBuf]) -> Result<Comparison> {
         let names = paths.iter().map(|path| NamedRun {
             name: path.clone(),
             path: path.clone(),
@@ -170,7 +170,7 @@ impl Comparison {
     }
 
     /// Like [`from_runs`](Comparison::from_runs), but a store or a test stands for all runs of its latest build.
-    pub fn from_named_runs(names: &[NamedRun]) -> Result<Comparison> {
+    pub(crate) fn from_named_runs(names: &[NamedRun]) -> Result<Comparison> {
         require_one_workload(names.iter().map(Input::read))?;
         let paths = Vec::from_iter(names.iter().map(|name| name.path.clone()));
         let runs = ComparedRun::read_all(&paths)?;
@@ -186,7 +186,7 @@ impl Comparison {
     /// # Errors
     ///
     /// Returns an error if a file cannot be read, or if the workloads differ. The error names the file or the builds.
-    pub fn from_builds(builds: BuildComparison) -> Result<Comparison> {
+    pub(crate) fn from_builds(builds: BuildComparison) -> Result<Comparison> {
         require_one_workload(builds.inputs())?;
         let runs = ComparedRun::read_all(&builds.example_runs())?;
         Ok(Comparison::new(builds, &runs))
@@ -230,7 +230,7 @@ impl Comparison {
 
     /// Formats the details as text. The text starts with one paragraph per run, and ends with a table that has one
     /// column per run.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let run_count = self.run_urls.len();
         if run_count == 0 {
@@ -246,7 +246,7 @@ impl Comparison {
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
     /// hold the values of the first two runs, and `change` compares those two values. Further keys hold the
     /// comparison of the builds. `unknown` lists the sections that are empty because a run lacks their data.
-    pub fn to_json(&self) -> Json {
+    pub(crate) fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
                 "name": row.name,
@@ -267,7 +267,7 @@ impl Comparison {
     }
 
     /// Returns the comparison as an HTML page.
-    pub fn to_page(&self) -> String {
+    pub(crate) fn to_page(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let title = match self.run_urls.len() {
             1 => "The latest run".to_owned(),

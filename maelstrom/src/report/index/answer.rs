@@ -34,7 +34,7 @@ pub(super) struct Answer {
 
 impl Answer {
     /// Assesses the run in `directory`. `results` is `None` if the run aborted.
-    pub fn new(
+    pub(super) fn new(
         directory: &RunDirectory,
         summary: &RunSummary<'_>,
         results: Option<&Results>,
@@ -60,7 +60,7 @@ impl Answer {
     }
 
     /// Returns the tests and their outcomes for the page's title, or `None` if the run belongs to no test.
-    pub fn title(&self) -> Option<String> {
+    pub(super) fn title(&self) -> Option<String> {
         self.results
             .iter()
             .map(|result| format!("{} {}", result.suite.name, outcome(result)))
@@ -68,7 +68,7 @@ impl Answer {
     }
 
     /// Renders the section of a lesson that teaches how the run has failed, if there is one.
-    pub fn render_lesson(&self) -> Markup {
+    pub(super) fn render_lesson(&self) -> Markup {
         let section = self
             .results
             .iter()
@@ -82,7 +82,7 @@ impl Answer {
         }
     }
 
-    pub fn render(&self) -> Markup {
+    pub(super) fn render(&self) -> Markup {
         html! {
             div.answers { @for result in &self.results { (render_test(result)) } }
             @if let Some(load) = self.run.load.filter(|load| load.is_overloaded()) {

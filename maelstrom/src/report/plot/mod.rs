@@ -83,7 +83,7 @@ pub(super) struct Plot {
 
 impl Plot {
     /// Creates a plot whose x-axis is the time from 0 to `end`, and shades the fault intervals.
-    pub fn over_time(
+    pub(super) fn over_time(
         title: &str,
         y_label: &str,
         end: Duration,
@@ -97,7 +97,12 @@ impl Plot {
     }
 
     /// Creates a plot with arbitrary axes, and reserves `top_margin` pixels above the plot area.
-    pub fn with_axes(title: &str, x_axis: Axis<'_>, y_axis: Axis<'_>, top_margin: f64) -> Plot {
+    pub(super) fn with_axes(
+        title: &str,
+        x_axis: Axis<'_>,
+        y_axis: Axis<'_>,
+        top_margin: f64,
+    ) -> Plot {
         let ((x_label, x), (y_label, y)) = (x_axis, y_axis);
         let top = TOP + top_margin;
         let range = format!("{LEFT},{RIGHT},{top},{BOTTOM}");
@@ -120,7 +125,7 @@ impl Plot {
     }
 
     /// Draws a scatter plot of the series, and adds the series to the legend.
-    pub fn draw_points(&mut self, series: &Series) {
+    pub(super) fn draw_points(&mut self, series: &Series) {
         let (class, shape) = POINT_SHAPES[series.shape_index % POINT_SHAPES.len()];
         let mut is_cell_occupied =
             vec![[false; (HEIGHT / GRID_CELL_SIZE) as usize]; (WIDTH / GRID_CELL_SIZE) as usize];
@@ -144,7 +149,7 @@ impl Plot {
     }
 
     /// Draws points, and connects consecutive points that are at most `max_gap` seconds apart.
-    pub fn draw_connected_points(&mut self, series: &Series, max_gap: f64) {
+    pub(super) fn draw_connected_points(&mut self, series: &Series, max_gap: f64) {
         let mut path = String::new();
         let mut previous_x = None;
         for &(x, y) in &series.points {
@@ -158,7 +163,7 @@ impl Plot {
     }
 
     /// Draws a continuous line through the points, and adds a marker at each point whose y value is above zero.
-    pub fn draw_line_with_nonzero_markers(&mut self, series: &Series) {
+    pub(super) fn draw_line_with_nonzero_markers(&mut self, series: &Series) {
         self.draw_path(series, "course", &self.line_path(&series.points, false), "");
         let nonzero_points = series.points.iter().copied().filter(|(_, y)| *y > 0.0);
         self.draw_points(&Series {
@@ -169,7 +174,7 @@ impl Plot {
 
     /// Draws a line without point markers. If `stepped` is true, the line is a staircase that keeps each value until
     /// the next point.
-    pub fn draw_curve(&mut self, series: &Series, stepped: bool) {
+    pub(super) fn draw_curve(&mut self, series: &Series, stepped: bool) {
         let path = self.line_path(&series.points, stepped);
         let class = if series.shape_index == 0 {
             "course"
@@ -181,7 +186,7 @@ impl Plot {
     }
 
     /// Fills the area below the points. Adds no legend entry.
-    pub fn fill_area(&mut self, series: &Series) {
+    pub(super) fn fill_area(&mut self, series: &Series) {
         let (Some(&(first_x, _)), Some(&(last_x, _))) =
             (series.points.first(), series.points.last())
         else {
@@ -196,7 +201,7 @@ impl Plot {
 
     /// Draws a horizontal box plot in the top margin that `with_axes` reserved. The margin can hold several box plots,
     /// one per row. `quantiles` holds the minimum, the three quartiles and the maximum.
-    pub fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
+    pub(super) fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [min, lower_quartile, median, upper_quartile, max] =
             quantiles.map(|value| self.x_pixel(value));
@@ -228,7 +233,7 @@ impl Plot {
     ///
     /// `label` is the arrow's tooltip. `operation` is an optional history index. If it is given, the arrow links to
     /// that operation on the timeline page.
-    pub fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
+    pub(super) fn mark_event(&mut self, at: Duration, label: &str, operation: Option<usize>) {
         let x = self.x_pixel(at.as_secs_f64());
         let top = self.top;
         let draw = |svg: &mut Svg| {
@@ -249,7 +254,7 @@ impl Plot {
     }
 
     /// Adds a legend entry for the event markers.
-    pub fn add_event_legend(&mut self, text: &str) {
+    pub(super) fn add_event_legend(&mut self, text: &str) {
         let path = self.svg.element("path").with("class", "moment");
         let (x, y) = (px(LEGEND_X), px(self.legend_y - 6.0));
         path.with("d", format_args!("M{x} {y}{EVENT_MARKER}"))
@@ -258,7 +263,7 @@ impl Plot {
     }
 
     /// Returns the finished document.
-    pub fn finish(self) -> String {
+    pub(super) fn finish(self) -> String {
         self.svg.finish()
     }
 

@@ -35,18 +35,18 @@ pub(in crate::report) struct Tick {
 
 impl Scale {
     /// Creates a scale from 0 to `end`, which must be positive.
-    pub fn linear(end: f64) -> Scale {
+    pub(crate) fn linear(end: f64) -> Scale {
         Scale::Linear(0.0, end)
     }
 
     /// Creates a scale from 0 to a round number above `max_value`.
-    pub fn linear_from_zero(max_value: f64) -> Scale {
+    pub(crate) fn linear_from_zero(max_value: f64) -> Scale {
         let step = round_step_up(max_value.max(1e-3) / TARGET_TICK_COUNT);
         Scale::linear((max_value.max(1e-3) / step).floor() * step + step)
     }
 
     /// Creates a scale that contains 0, `min_value` and `max_value`. `min_value` may be negative.
-    pub fn linear_around(min_value: f64, max_value: f64) -> Scale {
+    pub(crate) fn linear_around(min_value: f64, max_value: f64) -> Scale {
         // Make the positive side of the axis at least a quarter as long as the negative side.
         let to = Scale::linear_from_zero(max_value.max(-min_value / 4.0)).value_at(1.0);
         if min_value >= 0.0 {
@@ -57,7 +57,7 @@ impl Scale {
     }
 
     /// Returns the value at a position on the axis. Positions range from 0 to 1.
-    pub fn value_at(self, position: f64) -> f64 {
+    pub(crate) fn value_at(self, position: f64) -> f64 {
         match self {
             Scale::Linear(from, to) => from + position * (to - from),
             Scale::Log(from, to) => 10f64.powf(f64::from(from) + position * f64::from(to - from)),
@@ -66,7 +66,7 @@ impl Scale {
 
     /// Creates a logarithmic scale that covers the values and spans at least two decades (a factor of 100). Zero and
     /// negative values are drawn at the lower end of the scale.
-    pub fn log(values: impl Iterator<Item = f64>) -> Scale {
+    pub(crate) fn log(values: impl Iterator<Item = f64>) -> Scale {
         let positive_values = values.filter(|value| *value > 0.0 && value.is_finite());
         let (min_value, max_value) = positive_values
             .fold((f64::INFINITY, 0.0f64), |(min_value, max_value), v| {
@@ -81,7 +81,7 @@ impl Scale {
     }
 
     /// Returns the position of a value on the axis, as a number from 0 to 1.
-    pub fn position_of(self, value: f64) -> f64 {
+    pub(crate) fn position_of(self, value: f64) -> f64 {
         let position = match self {
             Scale::Linear(from, to) => (value - from) / (to - from),
             Scale::Log(from, to) if value > 0.0 => {
@@ -93,7 +93,7 @@ impl Scale {
     }
 
     /// Returns the ticks of the axis.
-    pub fn ticks(self) -> Vec<Tick> {
+    pub(crate) fn ticks(self) -> Vec<Tick> {
         match self {
             Scale::Linear(from, to) => {
                 let step = round_step_up((to - from) / TARGET_TICK_COUNT);

@@ -8,7 +8,7 @@ const BISECTION_STEPS: u32 = 60;
 ///
 /// If the true probability were below the bound, the chance of seeing this many failures or more would be at most
 /// `alpha`. The function uses bisection to find the greatest bound with this property.
-pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
+pub(super) fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..BISECTION_STEPS {
         let middle = (low + high) / 2.0;

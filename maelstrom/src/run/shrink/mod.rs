@@ -12,8 +12,8 @@ mod confidence;
 mod real_time;
 mod simulated;
 
-pub use real_time::shrink_real_time;
-pub use simulated::{find_smallest_run, shrink_simulated};
+pub(super) use real_time::shrink_real_time;
+pub(crate) use simulated::{find_smallest_run, shrink_simulated};
 
 fn print_progress(text: &str) {
     eddy_harness::tools::stderr::eprint_line(format_args!("shrinking: {text}"));

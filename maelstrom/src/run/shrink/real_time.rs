@@ -46,7 +46,7 @@ const DEFAULT_SEARCH_TIME_LIMIT_SECS: u64 = 300;
 /// Searches for the smallest test that fails in the same way as `original_run`, and prints the outcome. `spec` and
 /// `seed` are the test and the seed of the original run. Returns the last failing run of the smallest test, or `None`
 /// if no smaller test was found.
-pub fn shrink_real_time(
+pub(crate) fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
     original_run: &FinishedRun,

@@ -28,7 +28,7 @@ use eddy_harness::tools::text::counted;
 /// # Errors
 ///
 /// Returns the same errors as [`find_smallest_run`].
-pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
+pub(crate) fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
     let Some(reduction) = find_smallest_run(spec, seed, reporting)? else {
         return Ok(false);
     };
@@ -47,7 +47,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
 ///
 /// Returns an error if the program cannot be simulated, or if the environment variable `EDDY_SHRINK` is not a number.
 /// That variable sets the search's budget.
-pub fn find_smallest_run(
+pub(crate) fn find_smallest_run(
     spec: &TestSpec,
     seed: Seed,
     reporting: &Reporting,

@@ -16,19 +16,19 @@ use crate::spec::TestConfig;
 const VARIABLE: &str = "EDDY_DATA_DIR";
 
 /// The data directory of one run. It is removed unless it is stored.
-pub struct DataDir(TempDir);
+pub(crate) struct DataDir(TempDir);
 
 impl DataDir {
     /// What the author of a node needs to know.
-    pub const NOTE: &str =
+    pub(crate) const NOTE: &str =
         "On Maelstrom all nodes share one $EDDY_DATA_DIR, so put the node's ID in its file names.";
 
-    pub fn is_needed(config: &TestConfig) -> bool {
+    pub(crate) fn is_needed(config: &TestConfig) -> bool {
         config.has_fault("kill")
     }
 
     /// Creates an empty directory in `parent`, and passes it to the nodes that `maelstrom` starts.
-    pub fn create(parent: &Path, maelstrom: &mut Command) -> Result<DataDir> {
+    pub(super) fn create(parent: &Path, maelstrom: &mut Command) -> Result<DataDir> {
         let directory = std::path::absolute(parent)
             .and_then(|parent| TempDir::with_prefix_in(".node-data-", parent))
             .with_context(|| format!("cannot create a data directory in {}", parent.display()))?;
@@ -37,12 +37,12 @@ impl DataDir {
     }
 
     /// Returns a shell command that gets a new data directory each time it runs.
-    pub fn add_to_command(command_line: &str) -> String {
+    pub(super) fn add_to_command(command_line: &str) -> String {
         format!("{VARIABLE}=$(mktemp -d) {command_line}")
     }
 
     /// Moves the directory into the finished run.
-    pub fn store(self, run: &RunDirectory) -> Result<()> {
+    pub(super) fn store(self, run: &RunDirectory) -> Result<()> {
         fs::rename(self.0.path(), run.file("node-data")).context("node-data")
     }
 }

@@ -15,7 +15,7 @@ const LOG_CHECK_PER_OPERATION: Duration = Duration::from_millis(6);
 
 /// Tracks the progress of sequential runs.
 #[derive(Default)]
-pub struct Estimate {
+pub(crate) struct Estimate {
     /// When the first run started.
     start_time: Option<Instant>,
     /// The sum of the expected durations of all runs started so far, in seconds.
@@ -26,7 +26,12 @@ impl Estimate {
     /// Records the start of a run, and returns the remaining time as text. A *job* is a test that runs once for each of
     /// its seeds, and `jobs` lists the unfinished jobs. The new run belongs to `jobs[0]`, and `run_index` is the run's
     /// zero-based index within that job.
-    pub fn record_run_start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
+    pub(crate) fn record_run_start(
+        &mut self,
+        jobs: &[&Job],
+        run_index: usize,
+        now: Instant,
+    ) -> String {
         let run_s = jobs.first().map_or(0.0, |job| expected_s(job));
         self.advance(run_s, total_s(jobs) - run_s * run_index as f64, now)
     }
@@ -56,7 +61,7 @@ fn expected_s(job: &Job) -> f64 {
 }
 
 /// Returns the seconds that all runs of `jobs` should take.
-pub fn total_s(jobs: &[&Job]) -> f64 {
+pub(crate) fn total_s(jobs: &[&Job]) -> f64 {
     jobs.iter()
         .filter(|job| job.skip_reason.is_none())
         .map(|job| expected_s(job) * job.seeds.count() as f64)
@@ -64,7 +69,7 @@ pub fn total_s(jobs: &[&Job]) -> f64 {
 }
 
 /// Formats a duration, as in `about 40 s` or `about 9 min`.
-pub fn format_roughly(seconds: f64) -> String {
+pub(crate) fn format_roughly(seconds: f64) -> String {
     if seconds < 55.0 {
         format!("about {} s", (seconds / 10.0).round().max(1.0) * 10.0)
     } else {

@@ -11,12 +11,12 @@ use super::Maelstrom;
 const NEWER_FAULTS: [&str; 2] = ["kill", "pause"];
 
 /// Returns whether every release of Maelstrom has a fault.
-pub fn is_released_fault(name: &str) -> bool {
+pub(crate) fn is_released_fault(name: &str) -> bool {
     name == "partition"
 }
 
 /// Returns whether the installed Maelstrom has a fault. The first question about a newer fault starts Maelstrom.
-pub fn is_installed_fault(name: &str) -> bool {
+pub(crate) fn is_installed_fault(name: &str) -> bool {
     static INSTALLED: LazyLock<Vec<String>> = LazyLock::new(|| {
         query_faults().unwrap_or_else(|error| {
             eprint_line(format_args!(

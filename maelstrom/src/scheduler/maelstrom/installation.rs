@@ -33,7 +33,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An external program that Maelstrom depends on.
 #[derive(Debug)]
-pub struct Tool {
+pub(crate) struct Tool {
     program: &'static str,
     /// The flag that prints the tool's version. Eddy runs the tool with this flag to check that it works. Finding the
     /// executable is not enough, because macOS ships `java` and `git` stubs that fail when run.
@@ -107,12 +107,12 @@ fn java_version(output: &str) -> Option<u32> {
 /// A nonempty list of required tools that are missing, broken or too old on this machine. Each is paired with its
 /// name in messages.
 #[derive(Debug)]
-pub struct MissingTools(Vec<(&'static Tool, String)>);
+pub(crate) struct MissingTools(Vec<(&'static Tool, String)>);
 
 impl MissingTools {
     /// Names the missing tools and explains how to install them. The text has no final period, like the other reasons
     /// for not using Maelstrom.
-    pub fn description(&self) -> String {
+    pub(crate) fn description(&self) -> String {
         let programs = list(self.0.iter().map(|(_, name)| name.clone()));
         let verb = if self.0.len() == 1 { "does" } else { "do" };
         let tools = || self.0.iter().map(|(tool, _)| tool);
@@ -131,7 +131,7 @@ impl MissingTools {
     }
 
     /// Returns the error for a user who has asked for Maelstrom.
-    pub fn to_error(&self) -> anyhow::Error {
+    pub(crate) fn to_error(&self) -> anyhow::Error {
         anyhow::anyhow!(
             "{}. Or use Eddy instead with BENCH=eddy or --bench eddy.",
             self.description()
@@ -141,7 +141,7 @@ impl MissingTools {
 
 /// How a Maelstrom installation was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// The `MAELSTROM` environment variable points to it.
     EnvVar,
     /// `make maelstrom` installed it in the clone that contains the working directory.
@@ -154,7 +154,7 @@ pub enum Origin {
 
 /// A Maelstrom installation.
 #[derive(Clone, Debug)]
-pub struct Maelstrom {
+pub(crate) struct Maelstrom {
     /// The executable or JAR file that starts Maelstrom.
     pub(super) launcher: PathBuf,
     pub origin: Origin,
@@ -167,7 +167,7 @@ impl Maelstrom {
     /// # Errors
     ///
     /// Returns an error if `MAELSTROM` is set, but does not lead to a launcher.
-    pub fn find() -> Result<Option<Maelstrom>> {
+    pub(crate) fn find() -> Result<Option<Maelstrom>> {
         let Some(name) = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty()) else {
             return Ok(Maelstrom::find_in_default_locations());
         };
@@ -213,7 +213,7 @@ impl Maelstrom {
     /// # Errors
     ///
     /// Returns the missing tools, if there are any.
-    pub fn check_tools<'a>(
+    pub(crate) fn check_tools<'a>(
         &self,
         workloads: impl IntoIterator<Item = &'a str>,
     ) -> Result<(), MissingTools> {

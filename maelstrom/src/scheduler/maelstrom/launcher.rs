@@ -13,7 +13,7 @@ use eddy_harness::tools::text::list;
 use crate::spec::shell_quote;
 
 /// The advice to print if Maelstrom is not installed.
-pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, unpack it, and name its directory \
+pub(crate) const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, unpack it, and name its directory \
      or its script with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
      Or use Eddy instead with BENCH=eddy or --bench eddy";
 

@@ -85,7 +85,7 @@ impl Maelstrom {
     ///
     /// Returns an error if Maelstrom itself fails or the run is canceled. If a node crashes, the function still
     /// returns `Ok`, and the result describes the crash.
-    pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
+    pub(super) fn run(&self, spec: &TestSpec) -> Result<RunResult> {
         let build = &spec.program()?.build;
         build.check_unchanged()?;
         let eddy_store = Path::new("store");
@@ -285,7 +285,7 @@ fn with_absolute_path(argument: &str) -> PathBuf {
 
 /// Replaces a bare `maelstrom` at the start of a shell command with the installed launcher, which may not be on the
 /// `PATH`. Any other command is returned as it is.
-pub fn with_installed_launcher(command: String) -> String {
+pub(crate) fn with_installed_launcher(command: String) -> String {
     if let Some(arguments) = command.strip_prefix("maelstrom ")
         && let Ok(Some(maelstrom)) = Maelstrom::find()
     {

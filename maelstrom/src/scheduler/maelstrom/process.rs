@@ -49,7 +49,7 @@ impl ProcessGroup {
     }
 
     /// Returns the working directories of the group's processes, as far as the system reveals them.
-    pub fn working_directories(&self) -> Vec<PathBuf> {
+    pub(super) fn working_directories(&self) -> Vec<PathBuf> {
         let group = Pid::from_child(&self.leader);
         let Ok(processes) = fs::read_dir("/proc") else {
             return working_directories_from_lsof(group);

@@ -24,7 +24,7 @@ pub(super) struct Transcript {
 }
 
 impl Transcript {
-    pub fn new(output: &Output) -> Transcript {
+    pub(super) fn new(output: &Output) -> Transcript {
         let stdout = String::from_utf8_lossy(&output.stdout);
         let stderr = String::from_utf8_lossy(&output.stderr);
         let text = format!("{stdout}{stderr}");
@@ -39,7 +39,7 @@ impl Transcript {
     ///
     /// There may be several new runs if another Maelstrom ran at the same time. A run that the
     /// transcript mentions is preferred, and only such a run is registered for housekeeping.
-    pub fn claim_run(&self, new_runs: Vec<PathBuf>) -> Option<RunDirectory> {
+    pub(super) fn claim_run(&self, new_runs: Vec<PathBuf>) -> Option<RunDirectory> {
         let path = new_runs.into_iter().max_by_key(|run| self.mentions(run))?;
         if self.mentions(&path) {
             housekeeping::register_run(&path);
@@ -53,7 +53,11 @@ impl Transcript {
     /// # Errors
     ///
     /// Returns an error if the run cannot be copied.
-    pub fn fetch_run(&self, directories: &[PathBuf], store: &Path) -> Result<Option<PathBuf>> {
+    pub(super) fn fetch_run(
+        &self,
+        directories: &[PathBuf],
+        store: &Path,
+    ) -> Result<Option<PathBuf>> {
         let found = directories.iter().find_map(|directory| {
             let other_store = directory.join("store");
             let runs = find_runs(&other_store);
@@ -69,7 +73,7 @@ impl Transcript {
         Ok(Some(copy))
     }
 
-    pub fn mentions(&self, run: &Path) -> bool {
+    pub(super) fn mentions(&self, run: &Path) -> bool {
         run.file_name().is_some_and(|name| {
             self.compact_text
                 .contains(&compact(&name.to_string_lossy()))
@@ -77,7 +81,7 @@ impl Transcript {
     }
 
     /// Returns the error for a process whose run was not found. `wrapper` is the launcher, if that is the user's own.
-    pub fn missing_run_error(&self, wrapper: Option<&Path>) -> Error {
+    pub(super) fn missing_run_error(&self, wrapper: Option<&Path>) -> Error {
         let failure = self.error(&self.text);
         let Some(wrapper) = wrapper.map(Path::display) else {
             return failure;
@@ -99,7 +103,7 @@ impl Transcript {
     ///
     /// Only the output after the last `INFO` log line counts. The earlier output may quote a node's exceptions, which
     /// could be mistaken for a failure of Maelstrom itself.
-    pub fn unfinished_run_error(&self) -> Error {
+    pub(super) fn unfinished_run_error(&self) -> Error {
         let from_last_log_line = self
             .text
             .rfind("\nINFO [")

@@ -23,7 +23,7 @@ const NEWER_MODELS: [&str; 9] = [
 
 /// Returns an error message if the test needs a newer Maelstrom than the installed one. Only the first test that may need
 /// one starts Maelstrom to ask.
-pub fn newer_version_needed(config: &TestConfig) -> Option<String> {
+pub(crate) fn newer_version_needed(config: &TestConfig) -> Option<String> {
     static IS_OLD: LazyLock<bool> = LazyLock::new(|| match Maelstrom::ask(&["test", "--help"]) {
         Ok(help) => is_before_0_2_4(&help),
         Err(error) => {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use eddy_harness::cluster::host::TimerScale;
-pub use eddy_harness::tools::text::shell_quote;
+pub(crate) use eddy_harness::tools::text::shell_quote;
 
 use super::config::DEFAULT_NEMESIS_INTERVAL;
 use super::node_names::DEFAULT_NODE_COUNT;
@@ -18,7 +18,7 @@ use crate::seed::Seed;
 use crate::workload::Settings;
 
 /// Returns the shell command that runs `spec` once, using `seed`.
-pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
+pub(crate) fn command_line(spec: &TestSpec, seed: Seed) -> String {
     let config = TestConfig {
         seed: Some(seed.0),
         deny_warnings: spec.config.deny_warnings,
@@ -38,7 +38,7 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
 }
 
 /// Adds a flag, such as `--deny-warnings`, to a command of [`command_line`].
-pub fn with_flag(command: &str, flag: &str) -> String {
+pub(crate) fn with_flag(command: &str, flag: &str) -> String {
     let program = format!("{} test ", own_program_name());
     match command.strip_prefix(&program) {
         Some(options) if !options.contains(&format!("{flag} ")) => {
@@ -50,7 +50,7 @@ pub fn with_flag(command: &str, flag: &str) -> String {
 
 /// Returns the shell command that runs `spec`, with no seed option. The command always starts with plain `eddy`, so it
 /// is the same on every machine.
-pub fn command_line_without_seed(spec: &TestSpec) -> String {
+pub(crate) fn command_line_without_seed(spec: &TestSpec) -> String {
     format!("eddy test {}", spec.canonical_config().to_shell())
 }
 
@@ -58,13 +58,13 @@ pub fn command_line_without_seed(spec: &TestSpec) -> String {
 /// as one with extra workloads, is referred to by its path. So is an `eddy` that was started by a relative path, as
 /// `make` starts it, because it is probably not on the `PATH`. `scripts/eddy-container` passes its own name as
 /// `argv[0]`, so that the commands work outside the container.
-pub fn own_program_name() -> String {
+pub(crate) fn own_program_name() -> String {
     let program = std::env::args().next();
     display_name_for(&program.unwrap_or_default())
 }
 
 /// Like [`own_program_name`], for a command that the user runs in another directory.
-pub fn own_program_name_elsewhere() -> String {
+pub(crate) fn own_program_name_elsewhere() -> String {
     let program = std::env::args().next().unwrap_or_default();
     match std::path::absolute(&program) {
         Ok(path) if program.contains('/') => display_name_for(&path.to_string_lossy()),
@@ -81,7 +81,7 @@ fn display_name_for(path: &str) -> String {
 
 impl TestConfig {
     /// Returns the arguments that make `eddy test` use this configuration.
-    pub fn to_args(&self) -> Vec<String> {
+    pub(crate) fn to_args(&self) -> Vec<String> {
         fn text(value: Option<impl ToString>) -> Option<String> {
             value.map(|value| value.to_string())
         }
@@ -170,7 +170,7 @@ impl TestConfig {
     }
 
     /// Returns the arguments of `eddy test`, quoted for a shell.
-    pub fn to_shell(&self) -> String {
+    pub(crate) fn to_shell(&self) -> String {
         Vec::from_iter(self.to_args().iter().map(|word| shell_quote(word))).join(" ")
     }
 }

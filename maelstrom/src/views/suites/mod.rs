@@ -8,7 +8,7 @@
 //! A suite counts as *solved* if every run is correct and within the limits. If it misses an enforced goal, its row
 //! says so instead.
 
-pub mod both_solutions;
+pub(crate) mod both_solutions;
 mod rows;
 
 use std::collections::BTreeSet;
@@ -27,11 +27,11 @@ use crate::spec::{own_program_name, shell_quote};
 use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
 use crate::table::{Table, line_width, wrap_text};
 
-pub use rows::RowPrinter;
+pub(crate) use rows::RowPrinter;
 use rows::estimate_widths;
 
 /// Returns a table for each program, followed by a legend and the overall outcome.
-pub fn to_text(results: &[SuiteResult]) -> String {
+pub(crate) fn to_text(results: &[SuiteResult]) -> String {
     let mut parts = Vec::new();
     for group in group_by_program(results) {
         let columns = Columns::fit_to_line(&group, results);
@@ -62,7 +62,7 @@ fn share_table(a: &SuiteResult, b: &SuiteResult) -> bool {
 }
 
 /// Returns the text that follows the tables: the legend, a note if the machine was overloaded, and the overall outcome.
-pub fn format_footer(results: &[SuiteResult]) -> String {
+pub(crate) fn format_footer(results: &[SuiteResult]) -> String {
     let lines = [
         legend(results),
         SuiteResult::overload_caveat(results).unwrap_or_default(),
@@ -84,7 +84,7 @@ fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usiz
 /// If the hardened solution of one challenge ran, returns a paragraph about the one-file solution: its reference result
 /// for one of the suites, and the command that runs it on the same harness. `names_harness` is true if the user chose
 /// that harness.
-pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<String> {
+pub(crate) fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<String> {
     let bin = &results.first()?.suite.bin;
     let is_hardened = |suite: &Suite| {
         suite.is_final_or_simple_solution && suite.args != SIMPLE_STRATEGY_ARGS && suite.bin == *bin
@@ -145,7 +145,7 @@ fn one_file_result(results: &[SuiteResult]) -> Option<(SuiteResult, Bench)> {
 /// Returns the last lines of the output, which give the paths of the JSON results and of one report. If the suites are
 /// built in and all test the same program, further lines give the path of the challenge's lesson, and a command that
 /// examines the reported run.
-pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
+pub(crate) fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
     let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
     let report = |result: &SuiteResult| {

@@ -13,7 +13,7 @@ const VALUE_CHARS: usize = 4;
 
 /// A table that is printed while its suites are still running. Each row is printed as soon as it and all earlier rows
 /// are ready.
-pub struct RowPrinter {
+pub(crate) struct RowPrinter {
     /// The suites that will run, in table order. Each is represented by a placeholder result that has no runs.
     planned_suites: Vec<SuiteResult>,
     /// The results that are waiting for an earlier row to be printed. The key is the row index.
@@ -23,7 +23,7 @@ pub struct RowPrinter {
 }
 
 impl RowPrinter {
-    pub fn new(planned_suites: Vec<SuiteResult>) -> RowPrinter {
+    pub(crate) fn new(planned_suites: Vec<SuiteResult>) -> RowPrinter {
         RowPrinter {
             planned_suites,
             pending_results: BTreeMap::new(),
@@ -33,7 +33,7 @@ impl RowPrinter {
 
     /// Records the result for a row, and returns the lines that can now be printed. A result for a row that was already
     /// printed is ignored.
-    pub fn add_result(&mut self, row_index: usize, result: &SuiteResult) -> String {
+    pub(crate) fn add_result(&mut self, row_index: usize, result: &SuiteResult) -> String {
         if row_index >= self.printed_count {
             self.pending_results.insert(row_index, result.clone());
         }

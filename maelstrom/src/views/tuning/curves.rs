@@ -96,7 +96,7 @@ impl TuningReport<'_> {
     }
 
     /// Returns the chart, unless no trial has metrics.
-    pub fn to_svg(&self) -> Option<String> {
+    pub(crate) fn to_svg(&self) -> Option<String> {
         self.tuning.measured_trials().next()?;
         let mut curves = vec![Curve {
             name: format!("your program, by {}", self.subject()),

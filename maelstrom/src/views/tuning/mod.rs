@@ -27,7 +27,7 @@ const LABEL_CHARS_MAX: usize = 18;
 const REASON_CHARS_MAX: usize = 140;
 
 /// The result of a search.
-pub struct TuningReport<'a> {
+pub(crate) struct TuningReport<'a> {
     pub tuning: &'a Tuning,
     /// The suites that share the test, such as 3d and 3e.
     pub suites: &'a [Suite],
@@ -37,7 +37,7 @@ pub struct TuningReport<'a> {
 
 impl TuningReport<'_> {
     /// Returns the table and the answer. `chart` is the file that the chart was written to.
-    pub fn to_text(&self, chart: Option<&Path>) -> String {
+    pub(crate) fn to_text(&self, chart: Option<&Path>) -> String {
         let mut text = String::new();
         if !self.tuning.trials.is_empty() {
             text += &format!(
@@ -69,7 +69,7 @@ impl TuningReport<'_> {
         text.trim_end().to_owned()
     }
 
-    pub fn to_json(&self, chart: Option<&Path>) -> Json {
+    pub(crate) fn to_json(&self, chart: Option<&Path>) -> Json {
         let tuning = self.tuning;
         let finding = match tuning.answer() {
             Answer::AlreadyMeets(_) => "already-meets",

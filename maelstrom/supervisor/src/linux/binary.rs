@@ -10,26 +10,26 @@ use elf::string_table::StringTable;
 use elf::symbol::SymbolTable;
 
 /// An executable or a shared library. All addresses are link-time addresses, before relocation.
-pub struct Binary(ElfStream<NativeEndian, File>);
+pub(crate) struct Binary(ElfStream<NativeEndian, File>);
 
 impl Binary {
-    pub fn open(file: File) -> Option<Binary> {
+    pub(crate) fn open(file: File) -> Option<Binary> {
         ElfStream::open_stream(file).ok().map(Binary)
     }
 
-    pub fn entry_point(&self) -> u64 {
+    pub(crate) fn entry_point(&self) -> u64 {
         self.0.ehdr.e_entry
     }
 
     /// Returns the address and the contents of a section.
-    pub fn section(&mut self, name: &str) -> Option<(u64, &[u8])> {
+    pub(crate) fn section(&mut self, name: &str) -> Option<(u64, &[u8])> {
         let header = *self.0.section_header_by_name(name).ok()??;
         let (contents, _compression) = self.0.section_data(&header).ok()?;
         Some((header.sh_addr, contents))
     }
 
     /// Returns the file offset that corresponds to `address`.
-    pub fn file_offset(&self, address: u64) -> Option<u64> {
+    pub(crate) fn file_offset(&self, address: u64) -> Option<u64> {
         let segment = self.0.segments().iter().find(|segment| {
             segment.p_type == PT_LOAD
                 && (segment.p_vaddr..segment.p_vaddr + segment.p_filesz).contains(&address)
@@ -38,7 +38,7 @@ impl Binary {
     }
 
     /// Returns the addresses of the functions with these names, whether they are exported or not.
-    pub fn functions_named(&mut self, names: &[&str]) -> Vec<u64> {
+    pub(crate) fn functions_named(&mut self, names: &[&str]) -> Vec<u64> {
         let mut addresses =
             find_defined_functions(self.0.dynamic_symbol_table().ok().flatten(), names);
         addresses.extend(find_defined_functions(
@@ -50,7 +50,7 @@ impl Binary {
 
     /// Returns the address range of each function that has unwind information. Unlike symbols, this information
     /// survives stripping. Returns `None` if the information is missing or has an unexpected format.
-    pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
+    pub(crate) fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
         // The section `.eh_frame_hdr` is an index of the unwind information in `.eh_frame`. The index normally starts
         // with these bytes: the version (1), and three one-byte encoding codes. The codes say that addresses and counts
         // are stored as 32-bit integers.
@@ -100,6 +100,6 @@ fn find_defined_functions(
 }
 
 /// Reads the `i32` at `offset`. Returns `None` if `bytes` is too short.
-pub fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
+pub(crate) fn i32_at(bytes: &[u8], offset: usize) -> Option<i32> {
     Some(i32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
 }

@@ -29,7 +29,7 @@ const STARTUP_LIMIT_FACTOR: f64 = 15.0;
 const FIRST_MEASUREMENT_DELAY_FACTOR: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
-pub struct Budget {
+pub(crate) struct Budget {
     /// The virtual time at which the current virtual second ends.
     end: Duration,
     limit: Duration,
@@ -42,7 +42,7 @@ pub struct Budget {
 
 impl Budget {
     /// Returns the budget of a guest that starts at the virtual time `now`.
-    pub fn at_start(now: Duration, max_cpu_time: Duration) -> Budget {
+    pub(crate) fn at_start(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
             limit: max_cpu_time.mul_f64(STARTUP_LIMIT_FACTOR),
             is_in_startup: true,
@@ -50,7 +50,7 @@ impl Budget {
         }
     }
 
-    pub fn new(now: Duration, max_cpu_time: Duration) -> Budget {
+    pub(crate) fn new(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
             end: now + Duration::from_secs(1),
             limit: max_cpu_time.mul_f64(LIMIT_FACTOR),

@@ -39,7 +39,7 @@ const TIMESTAMP_RECORDERS: [&str; 4] = ["cargo", "git", "ninja", "uv"];
 
 /// The date on which the guests' clocks start, and the guests' view of real timestamps. All times are durations since
 /// the Unix epoch.
-pub struct Calendar {
+pub(crate) struct Calendar {
     /// The wall-clock time at virtual time zero, and the end of the window.
     pub origin: Duration,
     window_start: Duration,
@@ -48,7 +48,7 @@ pub struct Calendar {
 }
 
 impl Calendar {
-    pub fn simulated() -> Calendar {
+    pub(crate) fn simulated() -> Calendar {
         Calendar::new(WALL_CLOCK_ORIGIN, WINDOW)
     }
 
@@ -56,7 +56,7 @@ impl Calendar {
         clippy::disallowed_methods,
         reason = "guests with the real date are not replayed"
     )]
-    pub fn real() -> Calendar {
+    pub(crate) fn real() -> Calendar {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
         let origin = now.unwrap_or_default() + 2 * REAL_DATE_WINDOW;
         Calendar::new(origin, REAL_DATE_WINDOW)
@@ -71,13 +71,13 @@ impl Calendar {
     }
 
     /// Returns whether guests see this real timestamp as a different one.
-    pub fn is_compressed(&self, real_time: Duration) -> bool {
+    pub(crate) fn is_compressed(&self, real_time: Duration) -> bool {
         // A time before 1970 is negative, and has wrapped around.
         real_time > self.window_start && i64::try_from(real_time.as_secs()).is_ok()
     }
 
     /// Returns the timestamp that guests see in place of a real one.
-    pub fn guest_time(&mut self, real_time: Duration) -> Duration {
+    pub(crate) fn guest_time(&mut self, real_time: Duration) -> Duration {
         if !self.is_compressed(real_time) {
             return real_time;
         }
@@ -91,7 +91,7 @@ impl Calendar {
 
     /// Returns the timestamp that a real file gets if a guest sets it to `guest_time` while its wall clock shows `now`.
     /// `None` stands for the current real time.
-    pub fn real_time(&self, guest_time: Duration, now: Duration) -> Option<Duration> {
+    pub(crate) fn real_time(&self, guest_time: Duration, now: Duration) -> Option<Duration> {
         if !(self.window_start..now + CLOCK_TOLERANCE).contains(&guest_time) {
             return Some(guest_time);
         }
@@ -104,7 +104,7 @@ impl Calendar {
 }
 
 /// Returns whether a thread must see the real timestamps of `file`, which it has named by `path`.
-pub fn needs_real_times(Tracee(real_id): Tracee, path: Option<&Path>, file: Inode) -> bool {
+pub(crate) fn needs_real_times(Tracee(real_id): Tracee, path: Option<&Path>, file: Inode) -> bool {
     let process = PathBuf::from(format!("/proc/{real_id}"));
     let executable = process.join("exe").read_link().unwrap_or_default();
     let name = executable.file_name().unwrap_or_default().to_string_lossy();

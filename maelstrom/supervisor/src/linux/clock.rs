@@ -13,13 +13,13 @@ use super::kernel::memory::SharedMemory;
 
 // The next four constants are byte offsets in the shared memory. The offsets start at 4096, because the first page
 // holds code. The two clocks are stored in nanoseconds.
-pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
-pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
+pub(crate) const WALL_CLOCK_SHM_OFFSET: usize = 4096;
+pub(crate) const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
 /// The offset of a counter that says how many more times the guest may read a clock. The counter is reset to
 /// [`CLOCK_READ_ALLOWANCE`] whenever virtual time advances.
-pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
+pub(crate) const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
-pub const SCRATCH_OFFSET: usize = 8192;
+pub(crate) const SCRATCH_OFFSET: usize = 8192;
 
 /// The length of a tick, in nanoseconds. A tick exceeds one microsecond for two reasons. First, some programs use
 /// microsecond timestamps as unique IDs, so two reads must not return the same microsecond. Second, .NET keeps doubling
@@ -27,7 +27,7 @@ pub const SCRATCH_OFFSET: usize = 8192;
 /// whatever its length.
 ///
 /// The tick is not much longer than a microsecond, so that the clocks stay close to virtual time.
-pub const TICK_NANOS: i64 = 1100;
+pub(crate) const TICK_NANOS: i64 = 1100;
 
 /// How many times a guest may read its clocks while virtual time stands still. After that many reads, the supervisor
 /// assumes that the reading thread is busy-waiting, and delays that thread. For comparison, a guest reads its clocks a
@@ -36,7 +36,7 @@ const CLOCK_READ_ALLOWANCE: i64 = 500;
 
 /// Expiry times are rounded up to a multiple of this duration, which equals Linux's default timer slack. Timers with
 /// nearly equal deadlines therefore expire at the same virtual time, and the run's random seed determines their order.
-pub const RESOLUTION: Duration = Duration::from_micros(50);
+pub(crate) const RESOLUTION: Duration = Duration::from_micros(50);
 
 /// The reading of the monotonic clock at virtual time zero. The clock does not start at zero, because some runtimes
 /// treat a time near zero as "never".
@@ -44,7 +44,7 @@ const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 
 /// The time at which a timeout expires.
 #[derive(Clone, Copy, Debug)]
-pub enum Deadline {
+pub(crate) enum Deadline {
     /// A virtual time.
     Virtual(Duration),
     /// A wall-clock time. The corresponding virtual time depends on the skew of the guest's wall clock, and the skew
@@ -55,7 +55,7 @@ pub enum Deadline {
 impl Deadline {
     /// Returns a deadline that is reached when a clock shows `reading`. `clock_id` is a Linux clock ID, such as
     /// `CLOCK_REALTIME`.
-    pub fn on_clock(clock_id: i32, reading: Duration) -> Deadline {
+    pub(crate) fn on_clock(clock_id: i32, reading: Duration) -> Deadline {
         if is_wall_clock(clock_id) {
             Deadline::Wall(reading)
         } else {
@@ -64,7 +64,7 @@ impl Deadline {
     }
 }
 
-pub struct Clock {
+pub(crate) struct Clock {
     pub memory: SharedMemory,
     now: Duration,
     /// The wall-clock time at virtual time zero, without clock skew.
@@ -74,7 +74,7 @@ pub struct Clock {
 }
 
 impl Clock {
-    pub fn new(date: Duration, now: Duration) -> io::Result<Clock> {
+    pub(crate) fn new(date: Duration, now: Duration) -> io::Result<Clock> {
         let memory = SharedMemory::new()?;
         memory.write(0, arch::shared_code())?;
         let mut clock = Clock {
@@ -87,12 +87,12 @@ impl Clock {
         Ok(clock)
     }
 
-    pub fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         self.now
     }
 
     /// Advances virtual time to `now`, and updates the guest's clocks.
-    pub fn advance_to(&mut self, now: Duration) {
+    pub(crate) fn advance_to(&mut self, now: Duration) {
         self.now = self.now.max(now);
         for (offset, origin) in [
             (WALL_CLOCK_SHM_OFFSET, self.wall_origin),
@@ -106,7 +106,7 @@ impl Clock {
     }
 
     /// Sets the skew of the wall clock to `skew_ms` milliseconds.
-    pub fn set_skew(&mut self, skew_ms: i64) {
+    pub(crate) fn set_skew(&mut self, skew_ms: i64) {
         let magnitude = Duration::from_millis(skew_ms.unsigned_abs());
         let origin = if skew_ms < 0 {
             self.date.saturating_sub(magnitude)
@@ -121,7 +121,7 @@ impl Clock {
     }
 
     /// Reads the clock `clock_id` and advances it by one tick, just as a read by the guest itself does.
-    pub fn read(&self, clock_id: i32) -> Duration {
+    pub(crate) fn read(&self, clock_id: i32) -> Duration {
         let offset = if is_wall_clock(clock_id) {
             WALL_CLOCK_SHM_OFFSET
         } else {
@@ -137,12 +137,12 @@ impl Clock {
     }
 
     /// Returns the wall-clock time without advancing the clock.
-    pub fn wall(&self) -> Duration {
+    pub(crate) fn wall(&self) -> Duration {
         Duration::from_nanos(self.memory.load(WALL_CLOCK_SHM_OFFSET) as u64)
     }
 
     /// Returns whether the guest has used up its allowance of clock reads. If so, also resets the allowance.
-    pub fn reset_reads_if_exhausted(&self) -> bool {
+    pub(crate) fn reset_reads_if_exhausted(&self) -> bool {
         let is_exhausted = self.memory.load(READS_LEFT_OFFSET) < 0;
         if is_exhausted {
             self.memory.store(READS_LEFT_OFFSET, CLOCK_READ_ALLOWANCE);
@@ -151,13 +151,13 @@ impl Clock {
     }
 
     /// Returns a deadline that is `timeout` after the current reading of the monotonic clock.
-    pub fn deadline_after(&self, timeout: Duration) -> Deadline {
+    pub(crate) fn deadline_after(&self, timeout: Duration) -> Deadline {
         let reading = Duration::from_nanos(self.memory.load(MONOTONIC_CLOCK_SHM_OFFSET) as u64);
         Deadline::Virtual(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }
 
     /// Returns the virtual time of a deadline, without rounding.
-    pub fn time_of(&self, deadline: Deadline) -> Duration {
+    pub(crate) fn time_of(&self, deadline: Deadline) -> Duration {
         match deadline {
             Deadline::Virtual(time) => time,
             Deadline::Wall(reading) => reading.saturating_sub(self.wall_origin),
@@ -166,13 +166,13 @@ impl Clock {
 
     /// Returns the virtual time at which a timeout actually expires, which is the first multiple of [`RESOLUTION`]
     /// after its deadline.
-    pub fn expiry(&self, deadline: Deadline) -> Duration {
+    pub(crate) fn expiry(&self, deadline: Deadline) -> Duration {
         let time = self.time_of(deadline);
         let step = RESOLUTION.subsec_nanos();
         Duration::new(time.as_secs(), (time.subsec_nanos() / step + 1) * step)
     }
 
-    pub fn has_expired(&self, deadline: Deadline) -> bool {
+    pub(crate) fn has_expired(&self, deadline: Deadline) -> bool {
         self.expiry(deadline) <= self.now
     }
 }

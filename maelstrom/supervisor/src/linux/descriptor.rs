@@ -15,7 +15,7 @@ const RANDOM_DEVICE_MAJOR: u32 = 1;
 const RANDOM_DEVICE_MINORS: [u32; 2] = [8, 9];
 
 /// A duplicate of a guest's file descriptor. The duplicate and the original share their file position and status flags.
-pub struct Descriptor {
+pub(crate) struct Descriptor {
     file: OwnedFd,
     pub stat: Stat,
     /// This field must be declared after `file`, so that the file is closed before the barrier is dropped.
@@ -37,12 +37,12 @@ impl Drop for ForkBarrier {
 
 impl Descriptor {
     /// Duplicates the descriptor `fd` of the process that `pidfd` refers to.
-    pub fn duplicate(pidfd: &OwnedFd, fd: i32) -> io::Result<Descriptor> {
+    pub(crate) fn duplicate(pidfd: &OwnedFd, fd: i32) -> io::Result<Descriptor> {
         let file = rustix::process::pidfd_getfd(pidfd, fd, PidfdGetfdFlags::empty())?;
         Descriptor::new(file)
     }
 
-    pub fn new(file: OwnedFd) -> io::Result<Descriptor> {
+    pub(crate) fn new(file: OwnedFd) -> io::Result<Descriptor> {
         let stat = rustix::fs::fstat(&file)?;
         let has_peer = matches!(
             FileType::from_raw_mode(stat.st_mode),
@@ -55,34 +55,34 @@ impl Descriptor {
         })
     }
 
-    pub fn file_type(&self) -> FileType {
+    pub(crate) fn file_type(&self) -> FileType {
         FileType::from_raw_mode(self.stat.st_mode)
     }
 
     /// Returns whether this is `/dev/random` or `/dev/urandom`.
-    pub fn is_random_device(&self) -> bool {
+    pub(crate) fn is_random_device(&self) -> bool {
         let device = self.stat.st_rdev;
         self.file_type() == FileType::CharacterDevice
             && rustix::fs::major(device) == RANDOM_DEVICE_MAJOR
             && RANDOM_DEVICE_MINORS.contains(&rustix::fs::minor(device))
     }
 
-    pub fn is_blocking(&self) -> io::Result<bool> {
+    pub(crate) fn is_blocking(&self) -> io::Result<bool> {
         Ok(!rustix::fs::fcntl_getfl(self)?.contains(OFlags::NONBLOCK))
     }
 
-    pub fn set_blocking(&self, is_blocking: bool) -> io::Result<()> {
+    pub(crate) fn set_blocking(&self, is_blocking: bool) -> io::Result<()> {
         Ok(rustix::io::ioctl_fionbio(self, !is_blocking)?)
     }
 
     /// Returns whether this descriptor and `other` refer to the same file. The two ends of a pipe count as the same
     /// file.
-    pub fn is_same_file(&self, other: &Stat) -> bool {
+    pub(crate) fn is_same_file(&self, other: &Stat) -> bool {
         (self.stat.st_dev, self.stat.st_ino) == (other.st_dev, other.st_ino)
     }
 
     /// Returns the subset of `events` that is ready, plus any error and hang-up flags.
-    pub fn poll(&self, events: PollFlags) -> io::Result<PollFlags> {
+    pub(crate) fn poll(&self, events: PollFlags) -> io::Result<PollFlags> {
         let mut files = [PollFd::new(self, events)];
         poll_now(&mut files)?;
         Ok(files[0].revents())
@@ -96,7 +96,7 @@ impl AsFd for Descriptor {
 }
 
 /// Polls without waiting.
-pub fn poll_now(files: &mut [PollFd<'_>]) -> io::Result<()> {
+pub(crate) fn poll_now(files: &mut [PollFd<'_>]) -> io::Result<()> {
     rustix::io::retry_on_intr(|| rustix::event::poll(files, Some(&Timespec::default())))?;
     Ok(())
 }

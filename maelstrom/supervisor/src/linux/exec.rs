@@ -29,7 +29,7 @@ const RANDOM_DEVICE_SYMBOL: &str = "_ZNSt13random_device9_M_getvalEv";
 const WORD_SIZE: u64 = 8;
 
 /// Returns a `/proc` path through which a guest can open `file`, one of the supervisor's open files.
-pub fn path_for_guest(file: &File) -> String {
+pub(crate) fn path_for_guest(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
 

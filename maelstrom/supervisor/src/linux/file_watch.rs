@@ -48,29 +48,29 @@ pub(super) struct FileWatch {
 }
 
 impl Guest {
-    pub fn watch_directory(&mut self, guest_path: PathBuf) {
+    pub(crate) fn watch_directory(&mut self, guest_path: PathBuf) {
         self.file_watch.directory = Some(guest_path);
     }
 
-    pub fn has_changed_directory(&self) -> bool {
+    pub(crate) fn has_changed_directory(&self) -> bool {
         self.file_watch.has_seen_change
     }
 
-    pub fn halt_after(&mut self, rearrangements: u32, changes: u32) {
+    pub(crate) fn halt_after(&mut self, rearrangements: u32, changes: u32) {
         self.file_watch.countdown = Some(Countdown {
             rearrangements,
             changes,
         });
     }
 
-    pub fn cancel_halt(&mut self) {
+    pub(crate) fn cancel_halt(&mut self) {
         self.file_watch.countdown = None;
         if self.file_watch.halted_before.take().is_some() {
             self.pending_wake = Some(self.clock.now());
         }
     }
 
-    pub fn halted_before(&self) -> Option<&str> {
+    pub(crate) fn halted_before(&self) -> Option<&str> {
         self.file_watch.halted_before.as_deref()
     }
 

@@ -44,7 +44,7 @@ const UNTRACED: &[Sysno] = &[
 
 /// The two variants of the filter. If a process has installed both, a call is traced if either filter traces it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Filter {
+pub(crate) enum Filter {
     Standard,
     /// The filter to use if the supervisor has made the guest's standard input non-blocking. Reads from standard input
     /// are untraced. `fcntl` calls on standard input are traced, because they could reveal the non-blocking mode to the
@@ -55,7 +55,7 @@ pub enum Filter {
 impl Filter {
     /// Copies the filter into a guest's memory. Returns the arguments for a `seccomp` call that installs the filter in
     /// all of the guest's threads.
-    pub fn copy_to_guest(self, tracee: Tracee) -> io::Result<[u64; 3]> {
+    pub(crate) fn copy_to_guest(self, tracee: Tracee) -> io::Result<[u64; 3]> {
         static STANDARD: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::Standard));
         static POLLED_STDIN: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::PolledStdin));
         let program: &[u8] = match self {

@@ -33,16 +33,16 @@ use crate::Error;
 
 /// The ID that `getppid` returns in the guest's first process. The ID must not be 1, or the process would conclude that
 /// it has been orphaned.
-pub const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
+pub(crate) const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
-pub const INIT_ID: Id = 1;
+pub(crate) const INIT_ID: Id = 1;
 
 /// The ID of the guest's first process is sampled from this range. The range lies above 2²², the highest possible real
 /// ID. A virtual ID therefore cannot refer to an unrelated process, even if it is passed to the kernel by mistake.
-pub const FIRST_ID_RANGE: std::ops::Range<Id> = 5_000_000..9_000_000;
+pub(crate) const FIRST_ID_RANGE: std::ops::Range<Id> = 5_000_000..9_000_000;
 
-pub struct Guest {
+pub(crate) struct Guest {
     pub(super) shared: Rc<SharedState>,
     pub(super) clock: Clock,
     pub(super) budget: Budget,
@@ -162,7 +162,7 @@ impl Guest {
         self.install_traps(tracee, filter)
     }
 
-    pub fn write_stdin(&mut self, bytes: &[u8]) {
+    pub(crate) fn write_stdin(&mut self, bytes: &[u8]) {
         if !self.threads.is_empty() {
             self.streams.input.extend(bytes);
             self.pending_wake = Some(self.clock.now());
@@ -171,23 +171,23 @@ impl Guest {
 
     /// Returns the number of input bytes that are still queued in the supervisor. Unread bytes that are already in the
     /// guest's pipe are not counted.
-    pub fn unread_stdin(&self) -> usize {
+    pub(crate) fn unread_stdin(&self) -> usize {
         self.streams.input.len()
     }
 
     /// Returns whether the guest has read all of its input.
-    pub fn has_read_stdin(&self) -> bool {
+    pub(crate) fn has_read_stdin(&self) -> bool {
         self.streams.is_stdin_empty()
     }
 
-    pub fn next_wake(&self) -> Option<Duration> {
+    pub(crate) fn next_wake(&self) -> Option<Duration> {
         if self.halted_before().is_some() {
             return None;
         }
         self.pending_wake.into_iter().chain(self.next_timeout).min()
     }
 
-    pub fn run(&mut self, now: Duration) -> Result<(), Error> {
+    pub(crate) fn run(&mut self, now: Duration) -> Result<(), Error> {
         if now > self.clock.now() {
             // Reseed the random number generators whenever virtual time advances. The amount of randomness that a guest
             // consumes during startup can vary, for example if a build cache on disk is cold. Reseeding keeps such a
@@ -227,32 +227,32 @@ impl Guest {
         self.check_budget()
     }
 
-    pub fn take_stdout(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stdout(&mut self) -> Vec<u8> {
         self.streams.take_stdout()
     }
 
-    pub fn take_stderr(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stderr(&mut self) -> Vec<u8> {
         self.streams.take_stderr()
     }
 
-    pub fn exit_status(&self) -> Option<ExitStatus> {
+    pub(crate) fn exit_status(&self) -> Option<ExitStatus> {
         self.exit_status
     }
 
-    pub fn set_clock_offset(&mut self, offset_ms: i64) {
+    pub(crate) fn set_clock_offset(&mut self, offset_ms: i64) {
         self.clock.set_skew(offset_ms);
         self.update_next_timeout();
     }
 
-    pub fn refused_calls(&self) -> Vec<&'static str> {
+    pub(crate) fn refused_calls(&self) -> Vec<&'static str> {
         self.refused_calls.iter().copied().collect()
     }
 
-    pub fn has_created_real_files(&self) -> bool {
+    pub(crate) fn has_created_real_files(&self) -> bool {
         self.has_created_real_files
     }
 
-    pub fn process_ids(&self) -> Vec<i32> {
+    pub(crate) fn process_ids(&self) -> Vec<i32> {
         self.processes
             .values()
             .filter(|process| process.status.is_none())
@@ -260,7 +260,7 @@ impl Guest {
             .collect()
     }
 
-    pub fn signal(&mut self, process_id: i32, signal: i32) {
+    pub(crate) fn signal(&mut self, process_id: i32, signal: i32) {
         let receiver = self.processes.iter().find(|(_, process)| {
             process.leader.real_id() == process_id && process.status.is_none()
         });
@@ -274,7 +274,7 @@ impl Guest {
         }
     }
 
-    pub fn release(&mut self, process_id: i32) {
+    pub(crate) fn release(&mut self, process_id: i32) {
         for thread in self.threads.values() {
             if self.processes[&thread.process].leader.real_id() == process_id {
                 // This fails only for a thread that has been killed.
@@ -285,7 +285,7 @@ impl Guest {
         self.next_timeout = None;
     }
 
-    pub fn stops(&self) -> u64 {
+    pub(crate) fn stops(&self) -> u64 {
         self.stops
     }
 

@@ -37,7 +37,7 @@ use std::time::Duration;
 
 use crate::{Error, Unavailable};
 use calendar::Calendar;
-pub use guest::Guest;
+pub(crate) use guest::Guest;
 use kernel::cpu::PinGuard;
 use mounts::Mounts;
 use preempt::points::SyncPointCache;
@@ -60,10 +60,10 @@ struct SharedState {
     pin: Cell<Option<PinGuard>>,
 }
 
-pub struct Supervisor(Rc<SharedState>);
+pub(crate) struct Supervisor(Rc<SharedState>);
 
 impl Supervisor {
-    pub fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
+    pub(crate) fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
         // Start the watchdog thread before pinning this thread, so that the watchdog does not inherit the CPU affinity.
         let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
         let pin =
@@ -80,7 +80,7 @@ impl Supervisor {
     }
 
     /// Makes `directory` available to guests at `guest_path`, such as `/data`.
-    pub fn mount(&self, directory: &Path, guest_path: &Path) -> Result<(), Error> {
+    pub(crate) fn mount(&self, directory: &Path, guest_path: &Path) -> Result<(), Error> {
         let mut mounts = self.0.mounts.borrow_mut();
         mounts
             .add(directory, guest_path)
@@ -88,27 +88,27 @@ impl Supervisor {
     }
 
     /// Stores the guests' temporary files in `directory` instead of `/tmp`.
-    pub fn divert_temporary_files(&self, directory: &Path) {
+    pub(crate) fn divert_temporary_files(&self, directory: &Path) {
         self.0.mounts.borrow_mut().temporary_directory = Some(directory.to_owned());
     }
 
-    pub fn set_preemption(&self, preemption_enabled: bool) {
+    pub(crate) fn set_preemption(&self, preemption_enabled: bool) {
         self.0.preemption_enabled.set(preemption_enabled);
     }
 
-    pub fn use_real_date(&self) {
+    pub(crate) fn use_real_date(&self) {
         self.0.calendar.replace(Calendar::real());
     }
 
-    pub fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
+    pub(crate) fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
         self.0.watchdog.stop_when(should_stop);
     }
 
-    pub fn unpin(&self) {
+    pub(crate) fn unpin(&self) {
         self.0.pin.take();
     }
 
-    pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
+    pub(crate) fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
         Guest::start(Rc::clone(&self.0), command, seed, now)
     }
 }

@@ -18,7 +18,7 @@ const TMP: &str = "/tmp";
 
 /// Identifies a file independently of its path.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Inode {
+pub(crate) struct Inode {
     pub device: u64,
     pub number: u64,
 }
@@ -43,7 +43,7 @@ impl From<&Stat> for Inode {
 
 /// The virtual timestamps of a file, according to the guest's wall clock. Reading the file does not update them.
 #[derive(Clone, Copy)]
-pub struct Timestamps {
+pub(crate) struct Timestamps {
     pub created: Duration,
     pub accessed: Duration,
     /// The time of the last change to the file's contents (`mtime`).
@@ -69,7 +69,7 @@ struct Mount {
 }
 
 #[derive(Default)]
-pub struct Mounts {
+pub(crate) struct Mounts {
     mounts: Vec<Mount>,
     /// When a guest creates a temporary file in `/tmp`, the file is *redirected* to this real directory. If this is
     /// `None`, no files are redirected.
@@ -82,7 +82,7 @@ pub struct Mounts {
 }
 
 impl Mounts {
-    pub fn add(&mut self, real_path: &Path, guest_path: &Path) -> io::Result<()> {
+    pub(crate) fn add(&mut self, real_path: &Path, guest_path: &Path) -> io::Result<()> {
         let real_path = real_path.canonicalize()?;
         self.register_existing_files(&real_path)?;
         let guest_path = guest_path.to_owned();
@@ -109,7 +109,7 @@ impl Mounts {
 
     /// Redirects `path` to `temporary_directory` if `path` is directly in `/tmp` and does not exist yet. Call this just
     /// before a guest creates a temporary file.
-    pub fn redirect_temporary_file(&mut self, path: &Path) {
+    pub(crate) fn redirect_temporary_file(&mut self, path: &Path) {
         if path.parent() == Some(Path::new(TMP))
             && path.symlink_metadata().is_err()
             && let Some(name) = path.file_name()
@@ -120,7 +120,7 @@ impl Mounts {
 
     /// Translates a guest's path to the real path, if the path is in a mounted directory or has been redirected.
     /// Otherwise returns `None`.
-    pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
+    pub(crate) fn real_path(&self, path: &Path) -> Option<PathBuf> {
         let name = path
             .strip_prefix(TMP)
             .ok()
@@ -135,19 +135,19 @@ impl Mounts {
 
     /// Translates a real path to the path that a guest sees. Returns `None` if the path is outside the mounted
     /// directories.
-    pub fn guest_path(&self, path: &Path) -> Option<PathBuf> {
+    pub(crate) fn guest_path(&self, path: &Path) -> Option<PathBuf> {
         self.mounts
             .iter()
             .find_map(|mount| replace_prefix(path, &mount.real_path, &mount.guest_path))
     }
 
     /// Returns the timestamps of a file, if it is in a mounted directory.
-    pub fn times(&mut self, file: Inode) -> Option<&mut Timestamps> {
+    pub(crate) fn times(&mut self, file: Inode) -> Option<&mut Timestamps> {
         self.files.get_mut(&file)
     }
 
     /// Records that the contents of a file have changed.
-    pub fn record_write(&mut self, file: Inode, now: Duration) {
+    pub(crate) fn record_write(&mut self, file: Inode, now: Duration) {
         if let Some(times) = self.times(file) {
             times.modified = now;
             times.changed = now;
@@ -156,7 +156,7 @@ impl Mounts {
 
     /// Records that `path` was added to or removed from its parent directory. Returns whether `path` is somewhere below
     /// a mounted directory.
-    pub fn record_entry_change(&mut self, path: &Path, now: Duration) -> bool {
+    pub(crate) fn record_entry_change(&mut self, path: &Path, now: Duration) -> bool {
         let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
             return false;
         };
@@ -165,7 +165,7 @@ impl Mounts {
     }
 
     /// Records that a file was created at `path`. Returns whether it is in a mounted directory.
-    pub fn record_creation(&mut self, path: &Path, now: Duration) -> bool {
+    pub(crate) fn record_creation(&mut self, path: &Path, now: Duration) -> bool {
         let is_mounted = self.record_entry_change(path, now);
         if let Ok(file) = path.symlink_metadata() {
             self.files.remove(&Inode::from(&file));

@@ -25,7 +25,7 @@ const STDERR: usize = 1;
 /// The default capacity of a pipe in bytes. A single read of this size empties the pipe.
 const PIPE_CAPACITY: usize = 64 * 1024;
 
-pub struct Streams {
+pub(crate) struct Streams {
     stdin: PipeWriter,
     /// The input that is waiting for space in the stdin pipe.
     pub input: VecDeque<u8>,
@@ -33,7 +33,7 @@ pub struct Streams {
     pub outputs: [Output; 2],
 }
 
-pub struct Output {
+pub(crate) struct Output {
     pub pipe: PipeReader,
     /// The pipe's metadata, which is used to recognize file descriptors that refer to this pipe.
     stat: Stat,
@@ -43,7 +43,7 @@ pub struct Output {
 
 impl Streams {
     /// Connects the streams of `command` to new pipes.
-    pub fn connect(command: &mut Command) -> io::Result<Streams> {
+    pub(crate) fn connect(command: &mut Command) -> io::Result<Streams> {
         let (guest_stdin, stdin) = io::pipe()?;
         pipe::shrink(stdin.as_fd());
         let (stdout, guest_stdout) = io::pipe()?;
@@ -63,7 +63,7 @@ impl Streams {
     }
 
     /// Moves bytes from `input` into the stdin pipe, until `input` is empty or the pipe is full.
-    pub fn feed_stdin(&mut self) {
+    pub(crate) fn feed_stdin(&mut self) {
         if self.input.is_empty() {
             return;
         }
@@ -76,42 +76,42 @@ impl Streams {
     }
 
     /// Returns whether the guest has read all input, which means that both `input` and the stdin pipe are empty.
-    pub fn is_stdin_empty(&self) -> bool {
+    pub(crate) fn is_stdin_empty(&self) -> bool {
         self.input.is_empty() && rustix::io::ioctl_fionread(&self.stdin) == Ok(0)
     }
 
     /// Drains the stdout and stderr pipes into their buffers.
-    pub fn drain(&mut self) {
+    pub(crate) fn drain(&mut self) {
         self.outputs.iter_mut().for_each(Output::drain);
     }
 
     /// Returns the output stream that `file` refers to, if any.
-    pub fn find_output_stream(&mut self, file: &Descriptor) -> Option<&mut Output> {
+    pub(crate) fn find_output_stream(&mut self, file: &Descriptor) -> Option<&mut Output> {
         self.outputs
             .iter_mut()
             .find(|output| file.is_same_file(&output.stat))
     }
 
     /// Returns whether `file` refers to the stdin pipe.
-    pub fn is_stdin(&self, file: &Descriptor) -> bool {
+    pub(crate) fn is_stdin(&self, file: &Descriptor) -> bool {
         rustix::fs::fstat(&self.stdin).is_ok_and(|stat| file.is_same_file(&stat))
     }
 
-    pub fn take_stdout(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stdout(&mut self) -> Vec<u8> {
         self.outputs[STDOUT].take()
     }
 
-    pub fn take_stderr(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stderr(&mut self) -> Vec<u8> {
         self.outputs[STDERR].take()
     }
 
     /// Returns whether the stdout buffer holds any bytes.
-    pub fn has_buffered_stdout(&self) -> bool {
+    pub(crate) fn has_buffered_stdout(&self) -> bool {
         !self.outputs[STDOUT].bytes.is_empty()
     }
 
     /// Returns the total number of bytes in the stdout and stderr buffers.
-    pub fn buffered_output_len(&self) -> usize {
+    pub(crate) fn buffered_output_len(&self) -> usize {
         self.outputs.iter().map(|output| output.bytes.len()).sum()
     }
 }
@@ -126,7 +126,7 @@ impl Output {
     }
 
     /// Empties the pipe into `bytes`.
-    pub fn drain(&mut self) {
+    pub(crate) fn drain(&mut self) {
         loop {
             self.bytes.reserve(PIPE_CAPACITY);
             let count = rustix::io::read(&self.pipe, spare_capacity(&mut self.bytes));

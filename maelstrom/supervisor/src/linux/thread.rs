@@ -19,9 +19,9 @@ use super::preempt::breakpoints::Breakpoints;
 use crate::Error;
 
 /// A virtual thread or process ID, which the guest sees instead of the kernel's real ID.
-pub type Id = i32;
+pub(crate) type Id = i32;
 
-pub struct Process {
+pub(crate) struct Process {
     /// The main thread, which Linux calls the thread group leader. The kernel uses this thread's ID as the process ID.
     pub leader: Tracee,
     pub pidfd: OwnedFd,
@@ -38,7 +38,7 @@ pub struct Process {
     pub has_new_signal: bool,
 }
 
-pub struct Thread {
+pub(crate) struct Thread {
     pub tracee: Tracee,
     pub process: Id,
     /// The registers as they were when the thread entered its current system call.
@@ -61,7 +61,7 @@ pub struct Thread {
 }
 
 impl Thread {
-    pub fn new(tracee: Tracee, process: Id) -> Thread {
+    pub(crate) fn new(tracee: Tracee, process: Id) -> Thread {
         Thread {
             tracee,
             process,
@@ -77,7 +77,7 @@ impl Thread {
     }
 
     /// Returns what the thread is waiting for, or `None` if the thread is ready to run.
-    pub fn current_wait(&self) -> Option<&Wait> {
+    pub(crate) fn current_wait(&self) -> Option<&Wait> {
         match &self.state {
             State::Ready(_) => None,
             State::Waiting(wait) => Some(wait),
@@ -85,7 +85,7 @@ impl Thread {
     }
 
     /// Returns the descriptors that the thread is waiting for, each with its events.
-    pub fn awaited_files(&self) -> &[(Descriptor, PollFlags)] {
+    pub(crate) fn awaited_files(&self) -> &[(Descriptor, PollFlags)] {
         match self.current_wait().map(|wait| &wait.event) {
             Some(Event::Files(files)) => files,
             _ => &[],
@@ -93,7 +93,7 @@ impl Thread {
     }
 
     /// Marks the thread as ready to run. Call this when the event that the thread is waiting for has occurred.
-    pub fn wake(&mut self) {
+    pub(crate) fn wake(&mut self) {
         if let Some(wait) = self.current_wait() {
             self.state = State::Ready(wait.on_event);
         }
@@ -102,7 +102,7 @@ impl Thread {
 
 /// What the supervisor knows about a thread's pending signals. This is cached because querying the kernel is slow.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum PendingSignals {
+pub(crate) enum PendingSignals {
     /// No signal is pending.
     None,
     /// A signal may be pending, so the kernel has to be queried.
@@ -112,14 +112,14 @@ pub enum PendingSignals {
     Blocked,
 }
 
-pub enum State {
+pub(crate) enum State {
     Ready(Resume),
     Waiting(Wait),
 }
 
 /// The way in which a stopped thread is resumed.
 #[derive(Clone, Copy)]
-pub enum Resume {
+pub(crate) enum Resume {
     /// The thread continues unchanged. If it is entering a system call, the kernel executes that call.
     Proceed,
     /// The system call returns this result.
@@ -150,14 +150,14 @@ pub enum Resume {
 }
 
 impl Resume {
-    pub fn error(errno: i32) -> Resume {
+    pub(crate) fn error(errno: i32) -> Resume {
         Resume::Return(-i64::from(errno))
     }
 }
 
 /// The state of a blocked thread. A wait can end in three ways: the event occurs, the deadline expires, or a signal
 /// arrives. Each case has its own `Resume`.
-pub struct Wait {
+pub(crate) struct Wait {
     pub event: Event,
     pub on_event: Resume,
     pub deadline: Option<Deadline>,
@@ -171,7 +171,7 @@ pub struct Wait {
 
 impl Wait {
     /// Returns a wait that has no deadline. It ends when `event` occurs or a signal arrives.
-    pub fn new(event: Event, on_event: Resume) -> Wait {
+    pub(crate) fn new(event: Event, on_event: Resume) -> Wait {
         Wait {
             event,
             on_event,
@@ -182,7 +182,7 @@ impl Wait {
         }
     }
 
-    pub fn until(self, deadline: Option<Deadline>, on_timeout: Resume) -> Wait {
+    pub(crate) fn until(self, deadline: Option<Deadline>, on_timeout: Resume) -> Wait {
         Wait {
             deadline,
             on_timeout,
@@ -190,11 +190,11 @@ impl Wait {
         }
     }
 
-    pub fn on_signal(self, on_signal: Option<Resume>) -> Wait {
+    pub(crate) fn on_signal(self, on_signal: Option<Resume>) -> Wait {
         Wait { on_signal, ..self }
     }
 
-    pub fn with_signal_mask(self, signal_mask: Option<u64>) -> Wait {
+    pub(crate) fn with_signal_mask(self, signal_mask: Option<u64>) -> Wait {
         Wait {
             signal_mask,
             ..self
@@ -202,7 +202,7 @@ impl Wait {
     }
 }
 
-pub enum Event {
+pub(crate) enum Event {
     /// There is no event to wait for, as in `sleep`. Only the deadline or a signal ends the wait.
     Never,
     Futex(Futex),
@@ -220,15 +220,15 @@ pub enum Event {
 }
 
 /// Descriptors, each with the events to wait for. Several waits can share the list.
-pub type AwaitedFiles = Rc<[(Descriptor, PollFlags)]>;
+pub(crate) type AwaitedFiles = Rc<[(Descriptor, PollFlags)]>;
 
-pub struct FifoEnd {
+pub(crate) struct FifoEnd {
     pub inode: Inode,
     pub is_writer: bool,
 }
 
 #[derive(Clone, Copy)]
-pub struct Futex {
+pub(crate) struct Futex {
     pub address: u64,
     /// The value of the futex word when the wait began.
     pub value: i32,
@@ -240,7 +240,7 @@ pub struct Futex {
 }
 
 /// What a thread does next, once its ptrace stop has been handled.
-pub enum Transition {
+pub(crate) enum Transition {
     /// The thread keeps running.
     Continue(Resume),
     /// The thread is ready to run, but the scheduler may run another thread first.
@@ -251,15 +251,15 @@ pub enum Transition {
 }
 
 impl Transition {
-    pub const PROCEED: Transition = Transition::Continue(Resume::Proceed);
+    pub(crate) const PROCEED: Transition = Transition::Continue(Resume::Proceed);
 
-    pub fn returning(result: impl Into<i64>) -> Transition {
+    pub(crate) fn returning(result: impl Into<i64>) -> Transition {
         Transition::Continue(Resume::Return(result.into()))
     }
 }
 
 /// The reason why the handler of a ptrace stop returned early.
-pub enum Abort {
+pub(crate) enum Abort {
     /// The guest's system call fails with this `errno`.
     Errno(i32),
     /// The thread's process is exiting.
@@ -268,7 +268,7 @@ pub enum Abort {
     Fatal(Error),
 }
 
-pub type HandlerResult = Result<Transition, Abort>;
+pub(crate) type HandlerResult = Result<Transition, Abort>;
 
 impl From<Error> for Abort {
     fn from(error: Error) -> Abort {

@@ -42,7 +42,7 @@ const MIN_INTERVAL: Duration = Duration::from_micros(200);
 
 /// The reason why the watchdog interrupted a thread.
 #[derive(Clone, Copy)]
-pub enum Alarm {
+pub(crate) enum Alarm {
     /// The thread is blocked in a `write` to a full pipe. This happens with writes that the supervisor does not
     /// intercept.
     FullPipe,
@@ -70,14 +70,14 @@ struct WatchState {
     is_finished: bool,
 }
 
-pub struct Watchdog {
+pub(crate) struct Watchdog {
     state: Arc<Mutex<WatchState>>,
     thread: JoinHandle<()>,
 }
 
 impl Watchdog {
     /// Starts a watchdog. `step_cpu_limit` is the CPU time limit per step.
-    pub fn start(step_cpu_limit: Duration) -> io::Result<Watchdog> {
+    pub(crate) fn start(step_cpu_limit: Duration) -> io::Result<Watchdog> {
         let state = Arc::default();
         let shared = Arc::clone(&state);
         let supervisor_proc_dir = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
@@ -87,7 +87,7 @@ impl Watchdog {
         Ok(Watchdog { state, thread })
     }
 
-    pub fn begin_instant(&self) {
+    pub(crate) fn begin_instant(&self) {
         let mut state = lock(&self.state);
         state.instant += 1;
         state.alarm = None;
@@ -96,23 +96,23 @@ impl Watchdog {
     }
 
     /// Begins an instant with a fraction of the usual CPU time.
-    pub fn begin_short_instant(&self) {
+    pub(crate) fn begin_short_instant(&self) {
         self.begin_instant();
         lock(&self.state).is_short_instant = true;
     }
 
     /// Sets whether [`Alarm::PossibleSpin`] is raised during the rest of this instant.
-    pub fn set_spin_alarm_enabled(&self, enabled: bool) {
+    pub(crate) fn set_spin_alarm_enabled(&self, enabled: bool) {
         lock(&self.state).is_spin_alarm_enabled = enabled;
     }
 
     /// Raises [`Alarm::CpuLimit`] early whenever `should_stop` returns `true`.
-    pub fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
+    pub(crate) fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
         lock(&self.state).should_stop = Some(should_stop);
     }
 
     /// Waits for a resumed thread to stop.
-    pub fn wait(&self, tracee: Tracee) -> io::Result<Stop> {
+    pub(crate) fn wait(&self, tracee: Tracee) -> io::Result<Stop> {
         {
             let mut state = lock(&self.state);
             state.running_tracee = Some(tracee);
@@ -124,7 +124,7 @@ impl Watchdog {
     }
 
     /// Returns and clears the reason for the watchdog's last `SIGSTOP`.
-    pub fn take_alarm(&self) -> Option<Alarm> {
+    pub(crate) fn take_alarm(&self) -> Option<Alarm> {
         lock(&self.state).alarm.take()
     }
 }
@@ -251,7 +251,7 @@ impl Sampler {
 }
 
 /// Returns the CPU time of a process, given its directory in `/proc`.
-pub fn cpu_time(proc_dir: &Path) -> Option<Duration> {
+pub(crate) fn cpu_time(proc_dir: &Path) -> Option<Duration> {
     ProcStat::read(proc_dir).map(|stat| stat.cpu_time)
 }
 

@@ -16,7 +16,7 @@ use crate::reports::browser::find_browser;
 const WINDOW_SIZE_FLAG: &str = "--window-size=1400,1000";
 
 /// A browser with one page.
-pub struct Browser {
+pub(crate) struct Browser {
     child: Child,
     to_browser: File,
     responses: Receiver<Json>,
@@ -30,7 +30,7 @@ pub struct Browser {
 
 impl Browser {
     /// Starts a browser. If none is installed, reports the test as skipped and returns `None`.
-    pub fn open() -> Option<Browser> {
+    pub(crate) fn open() -> Option<Browser> {
         let program = find_browser()?;
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
         let [to_browser, from_browser] = ["to", "from"].map(|name| {
@@ -101,7 +101,7 @@ impl Browser {
         }
     }
 
-    pub fn navigate(&mut self, address: &str) {
+    pub(crate) fn navigate(&mut self, address: &str) {
         self.call("Page.navigate", json!({ "url": address }));
         self.wait_until(
             "the page has loaded",
@@ -110,14 +110,14 @@ impl Browser {
     }
 
     /// Opens an additional tab. The other methods keep acting on the original page.
-    pub fn open_tab(&mut self, address: &str) {
+    pub(super) fn open_tab(&mut self, address: &str) {
         let session = std::mem::take(&mut self.session);
         self.call("Target.createTarget", json!({ "url": address }));
         self.session = session;
     }
 
     /// Evaluates JavaScript in the page, and returns the result.
-    pub fn evaluate(&mut self, script: &str) -> Json {
+    pub(crate) fn evaluate(&mut self, script: &str) -> Json {
         let params = json!({ "expression": script, "returnByValue": true, "awaitPromise": true });
         let result = self.call("Runtime.evaluate", params);
         assert!(result["exceptionDetails"].is_null(), "{script}: {result}");
@@ -126,7 +126,7 @@ impl Browser {
 
     /// Evaluates a script repeatedly until it returns true. On a timeout, the failure message includes the text of the
     /// page's sidebar.
-    pub fn wait_until(&mut self, description: &str, script: &str) {
+    pub(crate) fn wait_until(&mut self, description: &str, script: &str) {
         retry_until_ok(description, || match self.evaluate(script) {
             Json::Bool(true) => Ok(()),
             other => Err(format!(
@@ -137,7 +137,7 @@ impl Browser {
     }
 
     /// Waits for an element with the given selector and text, and clicks it.
-    pub fn click(&mut self, selector: &str, text: &str) {
+    pub(super) fn click(&mut self, selector: &str, text: &str) {
         let element = format!(
             "[...document.querySelectorAll({selector:?})].find((found) => found.textContent === {text:?})"
         );
@@ -146,7 +146,7 @@ impl Browser {
     }
 
     /// Returns the JavaScript errors that the page has thrown since the last `take_errors`.
-    pub fn take_errors(&mut self) -> Vec<String> {
+    pub(crate) fn take_errors(&mut self) -> Vec<String> {
         // Only `Browser::call` reads error events from the browser. Evaluating a trivial script forces one call, which
         // collects any pending errors.
         self.evaluate("0");

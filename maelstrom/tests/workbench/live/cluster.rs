@@ -13,10 +13,10 @@ use serde_json::Value as Json;
 use super::super::processes::Eddy;
 
 /// The timeout for all blocking calls in these tests. It is generous because the machine may be busy.
-pub const TIMEOUT: Duration = Duration::from_secs(90);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A running cluster. Dropping it kills the `eddy live` process.
-pub struct Cluster {
+pub(crate) struct Cluster {
     child: Child,
     /// The URL that Eddy printed, without the trailing slash. It has the form `http://HOST/TOKEN`, where `TOKEN` is a
     /// secret that grants access to the cluster.
@@ -26,7 +26,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn start(eddy: &Eddy, options: &str) -> Cluster {
+    pub(crate) fn start(eddy: &Eddy, options: &str) -> Cluster {
         let mut command = eddy.command(&format!("live {options}"));
         command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("eddy can be run");
@@ -64,7 +64,7 @@ impl Cluster {
     }
 
     /// Sends `body` in a POST request to `path`. Returns the status code and the response body.
-    pub fn post(&self, path: &str, body: &Json) -> (u16, Json) {
+    pub(crate) fn post(&self, path: &str, body: &Json) -> (u16, Json) {
         let (status, text) = http_request(&self.base_url, "POST", path, &body.to_string(), "");
         let response = serde_json::from_str(&text);
         (
@@ -75,7 +75,7 @@ impl Cluster {
 
     /// Polls the cluster's state until `condition` accepts it, and returns that state. Panics after a timeout, with a
     /// message that includes `description`.
-    pub fn wait_until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
+    pub(super) fn wait_until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
         retry_until_ok(description, || {
             let (_, text) = http_request(&self.base_url, "GET", "state", "", "");
             let state: Json = serde_json::from_str(&text).map_err(|_| text)?;
@@ -88,7 +88,7 @@ impl Cluster {
     }
 
     /// Sends `request` to `node` repeatedly, until the reply's type is `reply_type`.
-    pub fn retry_until_reply(&self, node: &str, request: &Json, reply_type: &str) {
+    pub(super) fn retry_until_reply(&self, node: &str, request: &Json, reply_type: &str) {
         retry_until_ok(&format!("{node} answers {request}"), || {
             let (_, reply) = self.post(&format!("nodes/{node}"), request);
             if reply["type"] == *reply_type {
@@ -99,13 +99,13 @@ impl Cluster {
         });
     }
 
-    pub fn interrupt(&self) {
+    pub(crate) fn interrupt(&self) {
         // Ignore the result, because sending the signal fails only if the process has already exited.
         let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
     }
 
     /// Waits for `eddy live` to exit, and returns its output.
-    pub fn wait_for_exit(mut self) -> String {
+    pub(crate) fn wait_for_exit(mut self) -> String {
         retry_until_ok("eddy live ends", || match self.child.try_wait() {
             Ok(Some(_)) => Ok(()),
             other => Err(format!("{other:?}")),
@@ -124,7 +124,10 @@ impl Drop for Cluster {
 }
 
 /// Calls `attempt` repeatedly until it succeeds. Panics after [`TIMEOUT`].
-pub fn retry_until_ok<T>(description: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
+pub(super) fn retry_until_ok<T>(
+    description: &str,
+    mut attempt: impl FnMut() -> Result<T, String>,
+) -> T {
     let now = Instant::now;
     let deadline = now() + TIMEOUT;
     loop {
@@ -140,7 +143,7 @@ pub fn retry_until_ok<T>(description: &str, mut attempt: impl FnMut() -> Result<
 
 /// Sends an HTTP request on a new connection, and returns the status code and the body of the response. `headers` holds
 /// additional header lines, each ending in CRLF.
-pub fn http_request(
+pub(super) fn http_request(
     base_url: &str,
     method: &str,
     path: &str,

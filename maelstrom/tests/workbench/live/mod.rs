@@ -12,8 +12,8 @@ use serde_json::{Value as Json, json};
 use super::processes::{Eddy, misbehaving_node_path};
 use crate::executable::workspace_binary;
 use crate::executable::write_executable;
-pub use browser::Browser;
-pub use cluster::Cluster;
+pub(crate) use browser::Browser;
+pub(crate) use cluster::Cluster;
 use cluster::http_request;
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::rig::Reports;
 
 /// Returns the URLs that a page links to.
-pub fn extract_urls(page: &str) -> BTreeSet<String> {
+pub(super) fn extract_urls(page: &str) -> BTreeSet<String> {
     let parts = page.split(" href=\"").skip(1);
     let urls = parts.filter_map(|part| part.split_once('"'));
     urls.map(|(url, _)| url.to_owned()).collect()
@@ -13,7 +13,7 @@ pub fn extract_urls(page: &str) -> BTreeSet<String> {
 
 /// Returns the operations that `timeline.html` shows. Each operation is identified by the history index of its
 /// invocation.
-pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
+pub(super) fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
     let data = reports.embedded_json("timeline.html");
     let mut index = 0;
     // The page stores each index as a delta from the previous index.
@@ -30,7 +30,7 @@ pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
 }
 
 /// Panics if the target of the link `url` does not exist. `operations` is the result of `operation_indexes`.
-pub fn assert_target_exists(reports: &Reports, operations: &BTreeSet<u64>, url: &str) {
+pub(super) fn assert_target_exists(reports: &Reports, operations: &BTreeSet<u64>, url: &str) {
     let (file, fragment) = url.split_once('#').unwrap_or((url, ""));
     // Skip the targets that cannot be checked. `data:,` is the page's empty favicon. `../../` is the list of runs,
     // which is outside the run's directory. The two results files do not exist yet, because Eddy writes them after the

@@ -15,8 +15,7 @@ use glomers::prelude::*;
 use roxmltree::Document;
 use serde_json::json;
 
-pub const HOSTILE_TEXT: &str =
-    "</text></title><script>alert(1)</script>\" ' & \u{1} \u{ffff} ]]> 🦀";
+const HOSTILE_TEXT: &str = "</text></title><script>alert(1)</script>\" ' & \u{1} \u{ffff} ]]> 🦀";
 
 /// A broadcast node that gossips hostile text and rejects every third read.
 #[derive(Default)]
@@ -50,7 +49,7 @@ impl Node for HostileNode {
     }
 }
 
-pub fn simulate_hostile_gossip(rate: f64) -> Run {
+pub(super) fn simulate_hostile_gossip(rate: f64) -> Run {
     let load = Load::of(workload::Broadcast).rate(rate).time_limit(secs(5));
     Simulation::new(7)
         .nodes(3, |_: &Context| HostileNode::default())
@@ -62,7 +61,7 @@ pub fn simulate_hostile_gossip(rate: f64) -> Run {
 }
 
 /// A temporary directory with the report files of a run.
-pub struct Reports {
+pub(super) struct Reports {
     directory: tempfile::TempDir,
     pub results: Results,
     /// The problems that occurred while the report files were written.
@@ -70,12 +69,12 @@ pub struct Reports {
 }
 
 impl Reports {
-    pub fn from_run(run: &Run) -> Reports {
+    pub(super) fn from_run(run: &Run) -> Reports {
         Reports::write(run.history(), Some(run), &workload::Broadcast)
     }
 
     /// Checks `history` and writes its report files. If `run` is given, the reports also show the run's messages.
-    pub fn write(history: &History, run: Option<&Run>, workload: &dyn Workload) -> Reports {
+    pub(super) fn write(history: &History, run: Option<&Run>, workload: &dyn Workload) -> Reports {
         let directory = tempfile::tempdir().unwrap();
         let mut results = check::check(
             history,
@@ -100,22 +99,22 @@ impl Reports {
         }
     }
 
-    pub fn read(&self, name: &str) -> String {
+    pub(super) fn read(&self, name: &str) -> String {
         let path = self.directory.path().join(name);
         fs::read_to_string(path).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
-    pub fn directory(&self) -> &std::path::Path {
+    pub(super) fn directory(&self) -> &std::path::Path {
         self.directory.path()
     }
 
     /// Returns the JSON data that is embedded in the HTML file called `name`.
-    pub fn embedded_json(&self, name: &str) -> serde_json::Value {
+    pub(super) fn embedded_json(&self, name: &str) -> serde_json::Value {
         let text = decode_embedded_data(&self.read(name), "data");
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
-    pub fn file_size(&self, name: &str) -> u64 {
+    pub(super) fn file_size(&self, name: &str) -> u64 {
         fs::metadata(self.directory.path().join(name))
             .unwrap()
             .len()
@@ -123,7 +122,7 @@ impl Reports {
 }
 
 /// Counts the elements with the given tag name and CSS class.
-pub fn count_elements(svg: &Document<'_>, tag_name: &str, class: &str) -> usize {
+pub(super) fn count_elements(svg: &Document<'_>, tag_name: &str, class: &str) -> usize {
     svg.descendants()
         .filter(|node| node.has_tag_name(tag_name))
         .filter(|node| {
@@ -133,13 +132,13 @@ pub fn count_elements(svg: &Document<'_>, tag_name: &str, class: &str) -> usize 
         .count()
 }
 
-pub fn parse_svg(svg: &str) -> Document<'_> {
+pub(super) fn parse_svg(svg: &str) -> Document<'_> {
     Document::parse(svg).unwrap_or_else(|error| panic!("{error}:\n{svg:.2000}"))
 }
 
 /// Finds the `<script>` element with the given ID in `page`, and returns its decoded text. The element holds gzipped
 /// data in Base64.
-pub fn decode_embedded_data(page: &str, id: &str) -> String {
+pub(super) fn decode_embedded_data(page: &str, id: &str) -> String {
     let opening_tag = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
     let (_, rest) = page
         .split_once(&opening_tag)

@@ -79,7 +79,7 @@ impl Challenge {
     }
 
     /// Returns the program that `--strategy` calls `name`. Panics if there is none.
-    pub fn step(&self, name: &str) -> &Step {
+    pub(super) fn step(&self, name: &str) -> &Step {
         self.steps
             .iter()
             .find(|step| step.name == name)

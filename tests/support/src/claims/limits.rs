@@ -112,7 +112,7 @@ fn largest_side(nodes: &[String], nemesis: &Operation) -> Vec<String> {
 }
 
 /// Returns whether a request timed out or was refused. Other errors, such as a failed compare-and-set, are answers.
-pub fn is_unserved(completion: &Operation) -> bool {
+pub(super) fn is_unserved(completion: &Operation) -> bool {
     let error = format!("{:?}", completion.error);
     completion.kind == Kind::Info || error.contains("unavailable") || error.contains("timeout")
 }

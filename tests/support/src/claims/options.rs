@@ -25,7 +25,7 @@ pub struct Options {
 
 impl Options {
     /// Samples options that the solution's workload accepts. A common value appears more than once in its list.
-    pub fn sample(solution: &Solution, seed: Seed) -> Self {
+    pub(super) fn sample(solution: &Solution, seed: Seed) -> Self {
         let mut rng = seed.stream(&solution.name());
         let workload_options = solution.challenge.workload.options();
         let has_topology = workload_options.iter().any(|spec| spec.name == "topology");

@@ -25,7 +25,12 @@ pub(super) struct DelayingHost {
 
 impl DelayingHost {
     /// Creates a host whose `slow_node`, if there is one, is 2 to 5 s late.
-    pub fn new(solution: Solution, node_count: usize, slow_node: Option<&str>, seed: Seed) -> Self {
+    pub(super) fn new(
+        solution: Solution,
+        node_count: usize,
+        slow_node: Option<&str>,
+        seed: Seed,
+    ) -> Self {
         let factory = NodeFactory::new(solution.step.node_factory());
         let names = node_names(node_count);
         let mut rng = seed.stream(slow_node.unwrap_or_default());

@@ -31,7 +31,7 @@ pub(super) enum Fault {
 }
 
 impl Fault {
-    pub fn kind(self) -> FaultKind {
+    pub(super) fn kind(self) -> FaultKind {
         match self {
             Fault::Split | Fault::Ring => FaultKind::Partition,
             Fault::OneWay => FaultKind::OneWay,

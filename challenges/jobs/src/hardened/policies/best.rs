@@ -33,7 +33,7 @@ const LONG_JOB_UNITS: u64 = 10;
 const LONG_JOB_SHARE: f64 = 0.4;
 
 /// Orders jobs by their deadlines and sends each job when a slot is free.
-pub struct Best;
+pub(crate) struct Best;
 
 impl Policy for Best {
     fn place(&mut self, job: &Job, situation: &Situation<'_>, _: &mut Random<'_>) -> Choice {

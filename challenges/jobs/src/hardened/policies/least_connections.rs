@@ -9,7 +9,7 @@ use glomers::Random;
 use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Chooses the worker with the fewest outstanding jobs from this node.
-pub struct LeastConnections;
+pub(crate) struct LeastConnections;
 
 impl Policy for LeastConnections {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {

@@ -15,7 +15,7 @@ use glomers::Random;
 use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Chooses the worker with the lowest `response * (outstanding + 1)`.
-pub struct LeastResponseTime;
+pub(crate) struct LeastResponseTime;
 
 impl Policy for LeastResponseTime {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {

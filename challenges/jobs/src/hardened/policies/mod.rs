@@ -8,10 +8,10 @@ mod round_robin;
 mod two_choices;
 mod weighted_round_robin;
 
-pub use self::best::Best;
-pub use self::least_connections::LeastConnections;
-pub use self::least_response_time::LeastResponseTime;
-pub use self::random::Uniform;
-pub use self::round_robin::RoundRobin;
-pub use self::two_choices::TwoChoices;
-pub use self::weighted_round_robin::WeightedRoundRobin;
+pub(crate) use self::best::Best;
+pub(crate) use self::least_connections::LeastConnections;
+pub(crate) use self::least_response_time::LeastResponseTime;
+pub(crate) use self::random::Uniform;
+pub(crate) use self::round_robin::RoundRobin;
+pub(crate) use self::two_choices::TwoChoices;
+pub(crate) use self::weighted_round_robin::WeightedRoundRobin;

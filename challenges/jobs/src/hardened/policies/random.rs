@@ -8,7 +8,7 @@ use glomers::Random;
 use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Chooses any worker, each with the same probability.
-pub struct Uniform;
+pub(crate) struct Uniform;
 
 impl Policy for Uniform {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {

@@ -9,7 +9,7 @@ use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Chooses the next worker in the node list.
 #[derive(Default)]
-pub struct RoundRobin {
+pub(crate) struct RoundRobin {
     /// The worker that got the previous job, as an index into the node list. It is `None` before the first job.
     last: Option<usize>,
 }

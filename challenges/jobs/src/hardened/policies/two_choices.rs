@@ -16,7 +16,7 @@ use glomers::prelude::*;
 use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Samples two workers and chooses the one with fewer jobs per slot.
-pub struct TwoChoices;
+pub(crate) struct TwoChoices;
 
 impl Policy for TwoChoices {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {

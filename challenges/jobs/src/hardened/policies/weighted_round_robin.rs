@@ -16,7 +16,7 @@ use crate::hardened::policy::{Choice, Job, Policy, Situation};
 
 /// Cycles through the workers, and gives each worker a number of jobs that is proportional to its slot count.
 #[derive(Default)]
-pub struct WeightedRoundRobin {
+pub(crate) struct WeightedRoundRobin {
     /// The current credit of each worker. The key is the worker's index in the list of nodes.
     credit: BTreeMap<usize, i64>,
 }

@@ -23,14 +23,14 @@ const MAX_POLL_BYTES: usize = window::MAX_BYTES;
 
 /// Identifies a pending request. Pass the ticket to [`Broker::withdraw`] to cancel the request.
 #[derive(Clone, Copy, Debug)]
-pub struct Ticket {
+pub(crate) struct Ticket {
     shard_index: usize,
     id: u64,
 }
 
 impl Broker {
     /// Submits an entry for `key`. Once the entry is committed, the returned channel yields its offset.
-    pub fn submit(
+    pub(crate) fn submit(
         &mut self,
         key: Rc<str>,
         payload: Payload,
@@ -52,14 +52,14 @@ impl Broker {
 
     /// Cancels a request if the broker has not yet passed it to the key's leader. Returns whether the request
     /// was canceled.
-    pub fn withdraw(&mut self, ticket: Ticket) -> bool {
+    pub(crate) fn withdraw(&mut self, ticket: Ticket) -> bool {
         self.shards[ticket.shard_index].requests.withdraw(ticket.id)
     }
 
     /// Returns the committed messages that this node has for each key, starting at the key's offset in `start_offsets`.
     /// A key is omitted if there are no messages to return. The keys take turns until the reply is full, so that a long
     /// log does not crowd out the others.
-    pub fn poll(
+    pub(crate) fn poll(
         &self,
         start_offsets: &BTreeMap<Rc<str>, u64>,
     ) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
@@ -87,7 +87,7 @@ impl Broker {
     }
 
     /// Returns the highest committed offset that this node has for `key`.
-    pub fn committed_offset(&self, key: &str) -> Option<u64> {
+    pub(crate) fn committed_offset(&self, key: &str) -> Option<u64> {
         self.shards[self.shard_of(key)].journal.consumed(key)
     }
 

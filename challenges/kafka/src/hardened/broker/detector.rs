@@ -16,7 +16,7 @@ use crate::hardened::leadership::Member;
 
 /// The lag limit on a network without latency, like Kafka's `replica.lag.time.max.ms`. It allows for two
 /// retransmissions. A replica that stays just below the limit delays every write by that much.
-pub const MIN_LAG_LIMIT: Duration = Duration::from_millis(600);
+pub(super) const MIN_LAG_LIMIT: Duration = Duration::from_millis(600);
 
 /// What the lack of a majority adds to the quorum delay of a node that reaches enough replicas to commit. The node's lag
 /// limit is then 4 s, so in a partition the majority takes the shards first. A longer time would prolong the outage
@@ -38,7 +38,7 @@ const BACKOFF_DURATION: Duration = Duration::from_secs(30);
 
 /// A temporary addition to the lag limit, after a leader was deposed although it was only busy.
 #[derive(Clone, Copy, Debug)]
-pub struct TakeoverBackoff {
+pub(super) struct TakeoverBackoff {
     delay: Duration,
     ends_at: Instant,
 }

@@ -14,7 +14,7 @@ impl Broker {
     /// Handles a message from another node. Ignores the message if this broker does not know its own incarnation yet.
     /// Also ignores a message that comes from an outdated incarnation of the sender, or that is addressed to an
     /// outdated incarnation of this node.
-    pub fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
+    pub(crate) fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
         if self.me.incarnation == 0 || batch.incarnation < self.links[node].incarnation {
             return;
         }

@@ -314,7 +314,7 @@ impl Broker {
     }
 
     /// Handles the outcome of a proposal. `leadership` is the record that lin-kv now holds.
-    pub fn on_proposal_decided(
+    pub(crate) fn on_proposal_decided(
         &mut self,
         proposal: &Proposal,
         leadership: Leadership,
@@ -331,7 +331,7 @@ impl Broker {
 
     /// Handles an error from lin-kv. The proposal may have taken effect despite the error, so it stays pending and is
     /// retried until its outcome is known.
-    pub fn on_proposal_failed(&mut self, proposal: &Proposal, now: Instant) {
+    pub(crate) fn on_proposal_failed(&mut self, proposal: &Proposal, now: Instant) {
         let pending = self.shards[proposal.shard].pending.as_mut();
         if let Some(pending) = pending.filter(|pending| pending.proposal == *proposal) {
             pending.retry_at = Some(now + PROPOSAL_RETRY_DELAY);

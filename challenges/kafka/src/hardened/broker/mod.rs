@@ -37,7 +37,7 @@ const REVIEW_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of a broker.
 #[derive(Debug)]
-pub struct Broker {
+pub(super) struct Broker {
     /// This node's index and incarnation number. The incarnation number increases on every restart. It is 0 until the
     /// node has obtained its number from lin-kv.
     me: Member,
@@ -66,7 +66,7 @@ pub struct Broker {
 impl Broker {
     /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), it answers `poll`
     /// requests with no messages, and it holds back all writes.
-    pub fn new(node: usize, node_count: usize, settings: Settings) -> Self {
+    pub(super) fn new(node: usize, node_count: usize, settings: Settings) -> Self {
         let me = Member {
             node,
             incarnation: 0,
@@ -90,7 +90,7 @@ impl Broker {
 
     /// Starts the broker. In its first incarnation, the broker begins with a fixed initial leadership record for each
     /// shard. After a restart, the broker has to learn all records from its peers.
-    pub fn start(&mut self, incarnation: u64, now: Instant) {
+    pub(super) fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
         self.review_at = now;
@@ -108,7 +108,7 @@ impl Broker {
 
     /// Handles all timers that have fired. To get the resulting messages, call
     /// [`take_due_batches`](Self::take_due_batches).
-    pub fn handle_timers(&mut self, now: Instant) {
+    pub(super) fn handle_timers(&mut self, now: Instant) {
         if now < self.review_at {
             return;
         }
@@ -128,7 +128,7 @@ impl Broker {
     }
 
     /// Returns the deadline of the next timer.
-    pub fn wake_at(&self) -> Instant {
+    pub(super) fn wake_at(&self) -> Instant {
         self.links
             .iter()
             .enumerate()
@@ -139,17 +139,17 @@ impl Broker {
 
     /// Returns the next proposed change to a leadership record. The caller submits it to lin-kv and reports the outcome
     /// with [`on_proposal_decided`](Self::on_proposal_decided) or [`on_proposal_failed`](Self::on_proposal_failed).
-    pub fn take_proposal(&mut self) -> Option<Proposal> {
+    pub(super) fn take_proposal(&mut self) -> Option<Proposal> {
         self.proposals.pop_front()
     }
 
     /// Returns whether a proposal is waiting to be submitted to lin-kv.
-    pub fn has_proposal(&self) -> bool {
+    pub(super) fn has_proposal(&self) -> bool {
         !self.proposals.is_empty()
     }
 
     /// Returns the events since the last call, for the caller to log.
-    pub fn take_events(&mut self) -> Vec<Event> {
+    pub(super) fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
     }
 

@@ -13,7 +13,7 @@ use crate::hardened::wire::Batch;
 
 impl Broker {
     /// Returns the batches that are due, each paired with the index of its destination node.
-    pub fn take_due_batches(&mut self, now: Instant) -> Vec<(usize, Batch)> {
+    pub(crate) fn take_due_batches(&mut self, now: Instant) -> Vec<(usize, Batch)> {
         let mut due_batches = Vec::new();
         for node in 0..self.links.len() {
             let link = &self.links[node];

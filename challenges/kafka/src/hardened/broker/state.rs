@@ -15,7 +15,7 @@ const MAX_DISPLAYED_KEYS: usize = 12;
 
 /// An event that the node logs.
 #[derive(Debug)]
-pub enum Event {
+pub(crate) enum Event {
     Restarted { incarnation: u64 },
     NewRecord { shard: usize, record: Leadership },
     BackInSync,
@@ -23,7 +23,7 @@ pub enum Event {
 
 impl Event {
     /// Returns the log line. `nodes` lists the IDs of all nodes.
-    pub fn describe(&self, nodes: &[NodeId]) -> String {
+    pub(crate) fn describe(&self, nodes: &[NodeId]) -> String {
         match self {
             Self::Restarted { incarnation } => {
                 format!("incarnation {incarnation} starts without data")
@@ -50,11 +50,11 @@ impl Event {
 
 /// The keys that most recently got an entry, each with the index of its shard. The latest comes first.
 #[derive(Debug, Default)]
-pub struct RecentKeys(VecDeque<(Rc<str>, usize)>);
+pub(super) struct RecentKeys(VecDeque<(Rc<str>, usize)>);
 
 impl RecentKeys {
     /// Makes `key` the latest key, and forgets the oldest one if there are too many to display.
-    pub fn touch(&mut self, key: &Rc<str>, shard_index: usize) {
+    pub(super) fn touch(&mut self, key: &Rc<str>, shard_index: usize) {
         self.0.retain(|(other, _)| other != key);
         self.0.push_front((key.clone(), shard_index));
         self.0.truncate(MAX_DISPLAYED_KEYS);
@@ -63,7 +63,7 @@ impl RecentKeys {
 
 /// A broker's view of the logs. There is one log per key.
 #[derive(Debug, Serialize)]
-pub struct DisplayState {
+pub(crate) struct DisplayState {
     /// The keys for which this node is the leader.
     leads: Vec<Rc<str>>,
     logs: BTreeMap<Rc<str>, DisplayLog>,
@@ -90,7 +90,7 @@ struct DisplayLog {
 
 impl Broker {
     /// Returns the state to display, for the keys that most recently got an entry. `nodes` lists the IDs of all nodes.
-    pub fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
+    pub(crate) fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
         let logs: BTreeMap<_, _> = self
             .recent_keys
             .0

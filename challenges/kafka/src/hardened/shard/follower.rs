@@ -22,7 +22,7 @@ use crate::hardened::wire::{Ack, AppendEntries, Prefix};
 
 /// The state of a follower in one epoch.
 #[derive(Debug, Default)]
-pub struct Follower {
+pub(crate) struct Follower {
     /// How many entries of the journal are known to match the leader's.
     pub(super) matched: usize,
     /// What this node had of the previous leader's journal. It is compared with the new leader's first batch.
@@ -39,7 +39,7 @@ pub struct Follower {
 
 impl Follower {
     /// Creates the follower state for a new epoch, in which only committed entries are sure to match.
-    pub fn new(journal: &Journal, inherited: Option<Prefix>) -> Self {
+    pub(super) fn new(journal: &Journal, inherited: Option<Prefix>) -> Self {
         Self {
             matched: journal.high_water_mark(),
             inherited,
@@ -54,7 +54,7 @@ impl Follower {
     }
 
     /// Returns the pending acknowledgement for the leader, if there is one.
-    pub fn take_ack(&mut self, leadership: &Leadership, journal: &Journal) -> Option<Ack> {
+    pub(crate) fn take_ack(&mut self, leadership: &Leadership, journal: &Journal) -> Option<Ack> {
         std::mem::take(&mut self.owes_ack).then(|| Ack {
             version: leadership.version,
             epoch: leadership.epoch,
@@ -67,7 +67,7 @@ impl Follower {
 impl Shard {
     /// Appends a batch from the leader, and returns the newly committed entries. Does nothing if this node is not a
     /// follower. The caller must check that the sender is the leader of the current epoch.
-    pub fn append_from_leader(
+    pub(crate) fn append_from_leader(
         &mut self,
         append: AppendEntries,
         me: Member,

@@ -14,7 +14,7 @@ use crate::hardened::wire::{Ack, AppendEntries, Prefix};
 
 /// The state of a leader.
 #[derive(Debug)]
-pub struct Leader {
+pub(crate) struct Leader {
     /// The length of the journal when this leader took over.
     epoch_start: usize,
     /// What this leader had of the previous leader's journal.
@@ -34,7 +34,7 @@ pub struct Leader {
 
 /// A follower's replication progress in this epoch.
 #[derive(Clone, Debug, Default)]
-pub struct Progress {
+pub(crate) struct Progress {
     /// The stream of entries to the follower.
     pub window: Window,
     /// The highest high-water mark that the follower has acknowledged.
@@ -46,14 +46,14 @@ pub struct Progress {
 
 impl Progress {
     /// Returns whether the follower has acknowledged `leadership`.
-    pub fn knows(&self, leadership: &Leadership) -> bool {
+    pub(crate) fn knows(&self, leadership: &Leadership) -> bool {
         self.acked_version >= Some(leadership.version)
     }
 }
 
 impl Leader {
     /// Creates the leader state for a new epoch.
-    pub fn new(
+    pub(super) fn new(
         journal: &Journal,
         inherited: Option<Prefix>,
         node_count: usize,
@@ -78,7 +78,7 @@ impl Leader {
     }
 
     /// Returns how many entries are stored on at least `replica_count` nodes, including this leader.
-    pub fn replicated_len(&self, replica_count: usize, journal: &Journal) -> usize {
+    pub(crate) fn replicated_len(&self, replica_count: usize, journal: &Journal) -> usize {
         let mut lens: Vec<usize> = self
             .progress
             .iter()
@@ -90,7 +90,7 @@ impl Leader {
     }
 
     /// Records a length that followers must reach within `lag_limit`.
-    pub fn track_len(&mut self, len: usize, lag_limit: Duration, now: Instant) {
+    pub(crate) fn track_len(&mut self, len: usize, lag_limit: Duration, now: Instant) {
         if self.recent_lens.back().is_none_or(|(_, last)| *last < len) {
             self.recent_lens.push_back((now, len));
         }
@@ -103,20 +103,20 @@ impl Leader {
     }
 
     /// Returns whether `follower` has acknowledged, in this epoch, every entry that is due.
-    pub fn has_caught_up(&self, follower: usize) -> bool {
+    pub(crate) fn has_caught_up(&self, follower: usize) -> bool {
         let progress = &self.progress[follower];
         progress.acked_version.is_some() && progress.window.acked() >= self.due_len
     }
 
     /// Returns whether `member` is joining, and has every entry that may have been committed without it.
-    pub fn is_ready_to_join(&self, member: Member) -> bool {
+    pub(crate) fn is_ready_to_join(&self, member: Member) -> bool {
         let acked = self.progress[member.node].window.acked();
         self.joining.get(&member).is_some_and(|len| acked >= *len)
     }
 
     /// Returns the next entries for `follower`, or `None` if it has been sent everything. The version and the high-water
     /// mark are small, so every batch carries them until they are acknowledged.
-    pub fn take_unsent(
+    pub(crate) fn take_unsent(
         &mut self,
         follower: Member,
         leadership: &Leadership,
@@ -161,7 +161,7 @@ impl Leader {
     }
 
     /// Records an acknowledgement of this epoch. Returns whether entries have been waiting for it.
-    pub fn record_ack(&mut self, follower: usize, ack: &Ack, journal: &Journal) -> bool {
+    pub(crate) fn record_ack(&mut self, follower: usize, ack: &Ack, journal: &Journal) -> bool {
         let was_blocked = !self.accepts_entries(follower, journal);
         let progress = &mut self.progress[follower];
         progress.window.acknowledge(ack.position);
@@ -177,7 +177,7 @@ impl Shard {
     /// Returns the members that must have an entry before it is committed. These are the in-sync replicas and the
     /// joining members. A joining member is required because its join may already have succeeded in lin-kv without this
     /// node's knowledge.
-    pub fn required_members(&self) -> impl Iterator<Item = Member> {
+    pub(crate) fn required_members(&self) -> impl Iterator<Item = Member> {
         let in_sync = self
             .leadership
             .iter()
@@ -192,13 +192,18 @@ impl Shard {
     /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
     /// announce the commit. That is the case if the only required members are `follower` and `me` (the leader), and
     /// `min_in_sync` requires no third.
-    pub fn commits_on_receipt(&self, me: Member, follower: Member, min_in_sync: usize) -> bool {
+    pub(crate) fn commits_on_receipt(
+        &self,
+        me: Member,
+        follower: Member,
+        min_in_sync: usize,
+    ) -> bool {
         is_sufficient_pair(self.required_members(), me, follower, min_in_sync)
     }
 
     /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer
     /// than `min_in_sync` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
-    pub fn raise_high_water_mark(
+    pub(crate) fn raise_high_water_mark(
         &mut self,
         me: Member,
         min_in_sync: usize,

@@ -9,8 +9,9 @@ mod leader;
 
 use tokio::time::Instant;
 
-pub use follower::Follower;
-pub use leader::{Leader, Progress};
+pub(super) use follower::Follower;
+pub(super) use leader::Leader;
+pub(crate) use leader::Progress;
 
 use crate::hardened::journal::Journal;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
@@ -19,7 +20,7 @@ use crate::hardened::wire::Prefix;
 
 /// One node's state for a shard.
 #[derive(Debug)]
-pub struct Shard {
+pub(super) struct Shard {
     /// The latest leadership record that this node has seen. After a restart, it is `None` until a peer sends a record.
     pub leadership: Option<Leadership>,
     /// A change to the leadership record that this node has proposed. The outcome is still unknown, so the change may
@@ -32,7 +33,7 @@ pub struct Shard {
 
 /// A proposal whose outcome is not yet known.
 #[derive(Debug)]
-pub struct PendingProposal {
+pub(super) struct PendingProposal {
     pub proposal: Proposal,
     /// When to retry the proposal, or `None` if lin-kv has not answered it with an error.
     pub retry_at: Option<Instant>,
@@ -40,14 +41,14 @@ pub struct PendingProposal {
 
 /// A node's role in a shard.
 #[derive(Debug)]
-pub enum Role {
+pub(super) enum Role {
     Leader(Leader),
     Follower(Follower),
 }
 
 impl Shard {
     /// Returns an empty shard without a leadership record.
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             leadership: None,
             pending: None,
@@ -60,7 +61,7 @@ impl Shard {
     /// Adopts a newer leadership record. Returns whether the record starts a new epoch.
     ///
     /// A new epoch resets this node's role, so this is where a deposed leader becomes a follower.
-    pub fn adopt(
+    pub(super) fn adopt(
         &mut self,
         new_record: Leadership,
         me: Member,
@@ -100,12 +101,12 @@ impl Shard {
     }
 
     /// Returns whether this node believes that it is the leader.
-    pub fn is_leader(&self) -> bool {
+    pub(super) fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
     /// Returns the leader's state, or `None` on a follower.
-    pub fn leader_mut(&mut self) -> Option<&mut Leader> {
+    pub(super) fn leader_mut(&mut self) -> Option<&mut Leader> {
         match &mut self.role {
             Role::Leader(leader) => Some(leader),
             Role::Follower(_) => None,
@@ -113,7 +114,7 @@ impl Shard {
     }
 
     /// Returns the leader if it is another node. Returns `None` if this node is the leader or has no leadership record.
-    pub fn remote_leader(&self) -> Option<Member> {
+    pub(super) fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_leader()).then_some(leader)
     }

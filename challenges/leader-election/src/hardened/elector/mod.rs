@@ -39,7 +39,7 @@ use crate::hardened::message::{Message, Packet, Term};
 const MAX_UNSENT_PER_NODE: usize = 64;
 
 /// The election state machine of one node. The node is a follower, a candidate or the leader.
-pub struct Elector {
+pub(super) struct Elector {
     id: NodeId,
     /// All nodes, in the same order on every node.
     nodes: Vec<NodeId>,
@@ -69,7 +69,7 @@ pub struct Elector {
 
 /// The actions that a node requests from the code that performs its I/O.
 #[derive(Debug, Default)]
-pub struct Output {
+pub(super) struct Output {
     /// The term and the vote, if they changed. They must be on disk before the messages are sent.
     pub vote: Option<(Term, Option<NodeId>)>,
     /// Messages to other nodes.
@@ -89,7 +89,7 @@ impl Elector {
     ///
     /// Promises are not persisted. A restarted node therefore does not vote until any promise from before the restart
     /// has expired.
-    pub fn new(
+    pub(super) fn new(
         id: NodeId,
         nodes: &[NodeId],
         timing: Timing,
@@ -124,7 +124,7 @@ impl Elector {
 
     /// Returns the current leader and its term, as far as the node knows. A leader reports itself only while
     /// its lease is valid. A follower reports its leader until it starts an election or enters a new term.
-    pub fn leader(&self, now: Duration) -> Option<(NodeId, Term)> {
+    pub(super) fn leader(&self, now: Duration) -> Option<(NodeId, Term)> {
         let is_current = match &self.role {
             Role::Leader(leader) => now < self.lease_until(leader),
             Role::Follower => now < self.election_at,
@@ -137,17 +137,17 @@ impl Elector {
     }
 
     /// Returns whether the node is a candidate.
-    pub fn is_candidate(&self) -> bool {
+    pub(super) fn is_candidate(&self) -> bool {
         matches!(self.role, Role::Candidate(_))
     }
 
     /// Returns the latest term that the node has seen.
-    pub fn term(&self) -> Term {
+    pub(super) fn term(&self) -> Term {
         self.term
     }
 
     /// Returns the time at which [`tick`](Self::tick) is due. An incoming message may change this time.
-    pub fn deadline(&self) -> Duration {
+    pub(super) fn deadline(&self) -> Duration {
         match &self.role {
             Role::Leader(leader) => leader.renew_at.min(self.resign_at(leader)),
             _ => self.election_at,
@@ -155,7 +155,7 @@ impl Elector {
     }
 
     /// Performs the actions that are due at this time.
-    pub fn tick(&mut self, now: Duration) {
+    pub(super) fn tick(&mut self, now: Duration) {
         match &self.role {
             Role::Leader(leader) if now >= self.resign_at(leader) => self.resign(now),
             Role::Leader(leader) if now >= leader.renew_at => self.send_renewals(now),
@@ -168,7 +168,7 @@ impl Elector {
 
     /// Handles a message from another node. Ignores messages from unknown nodes. Also drops all messages while the
     /// [`output`](Self::output) is at its limit of unsent messages.
-    pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
+    fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
         let Packet { term, message } = packet;
         let is_backlogged = self.output.messages.len() >= MAX_UNSENT_PER_NODE * self.nodes.len();
         if *from == self.id || !self.nodes.contains(from) || is_backlogged {
@@ -196,7 +196,7 @@ impl Elector {
     }
 
     /// Takes the actions that have accumulated since the last call.
-    pub fn output(&mut self) -> Output {
+    pub(super) fn output(&mut self) -> Output {
         std::mem::take(&mut self.output)
     }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 /// The state that a node reports. Both Raft implementations (`src/simple.rs` and the `raft` crate) use these field
 /// names.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-pub struct NodeState {
+pub(super) struct NodeState {
     role: String,
     term: u64,
     /// The newest entries of the log. Every write has a unique value, so two different entries never compare equal.
@@ -20,7 +20,7 @@ pub struct NodeState {
 }
 
 impl NodeState {
-    pub fn is_leader(&self) -> bool {
+    pub(super) fn is_leader(&self) -> bool {
         self.role == "leader"
     }
 }
@@ -33,7 +33,7 @@ struct CommittedEntry {
 }
 
 /// The current state of each node, and a record of all leaders and commits observed so far.
-pub struct Invariants {
+pub(super) struct Invariants {
     states: Vec<NodeState>,
     /// Maps each term to the first node that reported itself as the leader of that term.
     leaders: BTreeMap<u64, usize>,
@@ -43,7 +43,7 @@ pub struct Invariants {
 }
 
 impl Invariants {
-    pub fn new(node_count: usize) -> Self {
+    pub(super) fn new(node_count: usize) -> Self {
         Self {
             states: vec![NodeState::default(); node_count],
             leaders: BTreeMap::new(),
@@ -52,15 +52,15 @@ impl Invariants {
         }
     }
 
-    pub fn states(&self) -> &[NodeState] {
+    pub(super) fn states(&self) -> &[NodeState] {
         &self.states
     }
 
-    pub fn have_same_log(&self, a: usize, b: usize) -> bool {
+    pub(super) fn have_same_log(&self, a: usize, b: usize) -> bool {
         self.states[a].log == self.states[b].log
     }
 
-    pub fn has_commits(&self) -> bool {
+    pub(super) fn has_commits(&self) -> bool {
         !self.committed.is_empty()
     }
 
@@ -69,7 +69,7 @@ impl Invariants {
     /// # Panics
     ///
     /// Panics if the cluster now violates a safety property.
-    pub fn observe(&mut self, node: usize, state: NodeState) {
+    pub(super) fn observe(&mut self, node: usize, state: NodeState) {
         assert_eq!(
             state.before, 0,
             "the log is too long to be reported in full"

@@ -27,7 +27,7 @@ struct Message {
     line: String,
 }
 
-pub struct Cluster {
+pub(super) struct Cluster {
     strategy: Strategy,
     nodes: Vec<ControlledNode>,
     pub invariants: Invariants,
@@ -43,7 +43,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(strategy: Strategy) -> Self {
+    pub(super) fn new(strategy: Strategy) -> Self {
         let start = |id: &&str| {
             let node = ControlledNode::start(id, &NODES, move |cx| {
                 // The nodes are founders from the start, because the test drops the messages before each election.
@@ -77,7 +77,7 @@ impl Cluster {
 
     /// Makes `self.candidate` start an election, and delivers messages until the candidate wins or none are left.
     /// Returns whether the candidate won.
-    pub fn run_election(&mut self) -> bool {
+    pub(super) fn run_election(&mut self) -> bool {
         if self.strategy == Strategy::Hardened {
             // In the `raft` crate, a node denies pre-votes if it has heard from a leader within the last election
             // timeout. Advance all clocks by that timeout, so that the nodes will grant pre-votes.
@@ -99,7 +99,7 @@ impl Cluster {
 
     /// Runs the newly elected leader's term according to `plan`, and then delivers the remaining messages from the
     /// previous term.
-    pub fn run_term(&mut self, plan: TermPlan) {
+    pub(super) fn run_term(&mut self, plan: TermPlan) {
         let leader = self.candidate;
         let other_leader = 1 - self.candidate;
         for _ in 0..plan.write_count {

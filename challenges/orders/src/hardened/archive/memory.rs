@@ -57,7 +57,8 @@ impl MemoryFiles {
     }
 
     /// Corrupts a node's files by calling `damage` on the contents of each file.
-    pub fn damage(&self, node: &str, damage: impl Fn(&mut [u8])) {
+    #[cfg(test)]
+    pub(super) fn damage(&self, node: &str, damage: impl Fn(&mut [u8])) {
         let mut files_by_node = self.files_by_node.borrow_mut();
         for file in files_by_node
             .entry(node.to_owned())

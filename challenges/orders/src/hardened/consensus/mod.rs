@@ -46,7 +46,7 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 /// On the wire: `{"type": "raft", "packets": [[shard, packet], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Message {
+pub(crate) struct Message {
     packets: Vec<(ShardId, Envelope<Command>)>,
     /// One *sleep request* for each inactive group that the sender leads. The request asks the receiver to put the
     /// group to sleep. A sleeping group pauses its heartbeats and timers.

@@ -36,7 +36,7 @@ const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
 /// The messages of the algorithm.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "bully", rename_all = "snake_case")]
-pub enum Message {
+pub(crate) enum Message {
     /// The sender is starting an election. Sent to all higher nodes.
     Election,
     /// The reply to `Election`: the sender is alive and takes over the election.
@@ -76,7 +76,7 @@ enum Phase {
 }
 
 /// A node that runs the Bully algorithm.
-pub struct Bully {
+pub(crate) struct Bully {
     /// Each node's position in the node list. A later position counts as a higher ID. Comparing IDs as strings
     /// would put `n10` before `n9`.
     positions: BTreeMap<NodeId, usize>,
@@ -94,7 +94,7 @@ struct State {
 impl Bully {
     /// Creates a node that begins an election as soon as [`run`](Self::run) starts. The algorithm requires an election
     /// whenever a node restarts.
-    pub fn new(cx: &Context) -> Self {
+    pub(super) fn new(cx: &Context) -> Self {
         let positions: BTreeMap<NodeId, usize> = cx.nodes().iter().cloned().zip(0..).collect();
         Self {
             position: positions[cx.id()],
@@ -110,7 +110,7 @@ impl Bully {
     }
 
     /// Returns the coordinator, or `None` during an election.
-    pub fn leader(&self, cx: &Context) -> Option<NodeId> {
+    pub(super) fn leader(&self, cx: &Context) -> Option<NodeId> {
         match &self.state.borrow().phase {
             Phase::Coordinating { .. } => Some(cx.id().into()),
             Phase::Following { coordinator, .. } => Some(coordinator.clone()),
@@ -119,7 +119,7 @@ impl Bully {
     }
 
     /// Handles a message from another node.
-    pub fn receive(&self, cx: &Context, message: Message) {
+    pub(super) fn receive(&self, cx: &Context, message: Message) {
         let sender = cx.sender();
         let Some(&position) = self.positions.get(sender) else {
             return;
@@ -167,7 +167,7 @@ impl Bully {
     }
 
     /// Runs the algorithm's timers. Call this from `Node::background`.
-    pub async fn run(&self, cx: &Context) {
+    pub(super) async fn run(&self, cx: &Context) {
         loop {
             cx.show(|| self.displayed_state(cx));
             let deadline = self.state.borrow().phase.deadline();

@@ -43,7 +43,7 @@ const COPY_TIMEOUT: Duration = Duration::from_millis(250);
 /// A message of the replication protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "primary", rename_all = "snake_case")]
-pub enum Message {
+pub(crate) enum Message {
     /// A heartbeat, which shows that the sender is alive.
     Alive,
     /// Tells a backup to execute a command that the primary has already executed.
@@ -65,7 +65,7 @@ pub enum Message {
 /// The reply to a [`Message`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub(crate) enum Answer {
     /// The backup has executed the command, or has buffered it because earlier commands are still missing.
     Executed,
     /// The version and state of a shard, or `None` if the replying node is not the shard's primary.

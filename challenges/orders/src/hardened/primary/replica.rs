@@ -13,7 +13,7 @@ const MAX_OUT_OF_ORDER: usize = 20;
 /// The version of a shard's state. An *epoch* is a period during which one node is continuously the primary. A version
 /// consists of the epoch's random ID and the number of commands executed in that epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Version {
+pub(crate) struct Version {
     epoch: u64,
     commands: u64,
 }

@@ -23,41 +23,43 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-pub use record::{Order, Record, order_key};
-pub use shard::{Product, Shard};
+pub(super) use record::order_key;
+pub(crate) use record::{Order, Record};
+pub(crate) use shard::Product;
+pub use shard::Shard;
 
 /// Identifies a shard. Shards are numbered from 0.
 pub type ShardId = u32;
 
 /// A list of `(product, quantity)` pairs. No product occurs twice.
-pub type Quantities = Box<[(String, u64)]>;
+pub(crate) type Quantities = Box<[(String, u64)]>;
 
 /// An order, with its products and quantities grouped by shard. This struct contains everything that a node needs to
 /// complete the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// The ID of the order.
-    pub order: String,
+    pub(super) order: String,
     /// The order's home shard, which stores the decision and the payments.
-    pub home: ShardId,
+    pub(super) home: ShardId,
     /// The ordered quantities, grouped by shard. No shard occurs twice. A map would take four times as much memory as
     /// this slice.
-    pub parts: Box<[(ShardId, Quantities)]>,
+    pub(super) parts: Box<[(ShardId, Quantities)]>,
 }
 
 impl OrderForm {
     /// Returns whether the products are in several shards. If so, the items must be reserved before they are sold.
-    pub fn spans_shards(&self) -> bool {
+    pub(super) fn spans_shards(&self) -> bool {
         self.parts.len() > 1
     }
 
     /// Returns the shards that hold the order's products.
-    pub fn shards(&self) -> impl Iterator<Item = ShardId> {
+    pub(super) fn shards(&self) -> impl Iterator<Item = ShardId> {
         self.parts.iter().map(|(shard, _)| *shard)
     }
 
     /// Returns the part of the order that belongs to `shard`, or `None` if the shard holds none of the products.
-    pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
+    fn part(&self, shard: ShardId) -> Option<&Quantities> {
         self.parts
             .iter()
             .find(|(shard_id, _)| *shard_id == shard)
@@ -135,7 +137,7 @@ impl raft::Command for Command {
 /// The outcome of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Output {
+pub(crate) enum Output {
     /// The command was applied.
     Done,
     /// The shard's vote: true if it has reserved its part of the order.
@@ -153,7 +155,7 @@ pub enum Output {
 /// The state of a payment. `Paid` and `Refunded` are final.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PaymentStatus {
+pub(crate) enum PaymentStatus {
     /// The payment was applied to the order.
     Paid,
     /// The payment is on hold, because it reached the home shard before the order did.

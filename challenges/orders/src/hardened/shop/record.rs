@@ -13,7 +13,7 @@ use super::Command;
 /// The state that a shard stores for an order or a restock. A restock's record is empty, and exists only to mark the
 /// restock ID as used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
+pub(crate) struct Record {
     /// The state of this shard's part of an order, or `None` if no command has affected that part.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) part: Option<PartState>,
@@ -24,14 +24,14 @@ pub struct Record {
 
 impl Record {
     /// Returns the order, if this record is from the order's home shard.
-    pub fn into_order(self) -> Option<Order> {
+    pub(crate) fn into_order(self) -> Option<Order> {
         self.order
     }
 }
 
 /// The state of an order at its home shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub(crate) struct Order {
     /// Whether the order was accepted, or `None` if the decision has not been recorded yet. The decision is recorded
     /// last, after every shard involved has sold its items or released its reservation.
     pub accepted: Option<bool>,
@@ -58,7 +58,7 @@ impl Command {
     /// Returns the key of the record that the command accesses. No command accesses more than one record.
     ///
     /// `Join` accesses no record. It has a key anyway, but nothing is stored under that key.
-    pub fn key(&self) -> String {
+    pub(crate) fn key(&self) -> String {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),
             Self::Join { node } => ["node/", node].concat(),
@@ -74,7 +74,7 @@ impl Command {
 const ORDER_PREFIX: &str = "order/";
 
 /// Returns the key of an order.
-pub fn order_key(order: &str) -> String {
+pub(crate) fn order_key(order: &str) -> String {
     [ORDER_PREFIX, order].concat()
 }
 

@@ -21,7 +21,7 @@ const MAX_DISPLAYED_PRODUCTS: usize = 12;
 
 /// The stock and sales of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Product {
+pub(crate) struct Product {
     /// The number of items in stock: all items restocked, minus all items sold.
     pub stock: u64,
     /// The number of items in stock that are reserved for undecided orders.
@@ -60,7 +60,7 @@ impl Shard {
 
     /// Applies a command and returns its outcome. If the record with the command's [key](Command::key) was evicted,
     /// the caller must [restore](Self::restore) it first.
-    pub fn apply(&mut self, command: &Command) -> Output {
+    pub(crate) fn apply(&mut self, command: &Command) -> Output {
         match command {
             Command::Restock {
                 restock,
@@ -88,17 +88,17 @@ impl Shard {
     }
 
     /// Returns a product's counts. They are all zero if the product was never restocked.
-    pub fn product(&self, product: &str) -> Product {
+    pub(crate) fn product(&self, product: &str) -> Product {
         self.products.get(product).copied().unwrap_or_default()
     }
 
     /// Returns all products that were ever restocked, sorted by name.
-    pub fn products(&self) -> impl Iterator<Item = (&String, &Product)> {
+    pub(crate) fn products(&self) -> impl Iterator<Item = (&String, &Product)> {
         self.products.iter()
     }
 
     /// Formats the stock of the first twelve products as one line of text, for the diagrams of a test run.
-    pub fn stock_line(&self) -> String {
+    pub(crate) fn stock_line(&self) -> String {
         let mut items: Vec<_> = self
             .products
             .iter()
@@ -112,17 +112,17 @@ impl Shard {
     }
 
     /// Returns the nodes that have joined, in join order.
-    pub fn joined(&self) -> &[String] {
+    pub(crate) fn joined(&self) -> &[String] {
         &self.joined
     }
 
     /// Returns an order, if this shard is its home shard and its record is in memory.
-    pub fn order(&self, order_id: &str) -> Option<&Order> {
+    pub(crate) fn order(&self, order_id: &str) -> Option<&Order> {
         self.records.get(&order_key(order_id))?.order.as_ref()
     }
 
     /// Returns whether the shard has a record with this key in memory.
-    pub fn holds(&self, key: &str) -> bool {
+    pub(crate) fn holds(&self, key: &str) -> bool {
         self.records.contains_key(key)
     }
 
@@ -132,7 +132,7 @@ impl Shard {
     }
 
     /// Returns the records that may be evicted, with their keys. These are all records except those of open orders.
-    pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
+    pub(crate) fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
         let is_open = |key: &str| {
             order_id_from_key(key).is_some_and(|order| self.open_orders.contains_key(order))
         };
@@ -141,22 +141,22 @@ impl Shard {
 
     /// Removes a record from memory. The caller must store the record, and restore it before applying a command that
     /// uses it.
-    pub fn evict(&mut self, key: &str) -> Option<Record> {
+    pub(crate) fn evict(&mut self, key: &str) -> Option<Record> {
         self.records.remove(key)
     }
 
     /// Puts an evicted record back into memory.
-    pub fn restore(&mut self, key: String, record: Record) {
+    pub(crate) fn restore(&mut self, key: String, record: Record) {
         self.records.insert(key, record);
     }
 
     /// Returns an order if it is open at this shard.
-    pub fn open_order(&self, order_id: &str) -> Option<&Rc<OrderForm>> {
+    pub(crate) fn open_order(&self, order_id: &str) -> Option<&Rc<OrderForm>> {
         self.open_orders.get(order_id)
     }
 
     /// Returns all orders that are open at this shard.
-    pub fn open_orders(&self) -> impl Iterator<Item = &Rc<OrderForm>> {
+    pub(crate) fn open_orders(&self) -> impl Iterator<Item = &Rc<OrderForm>> {
         self.open_orders.values()
     }
 

@@ -6,7 +6,7 @@ use raft::{Entry, Packet, Record, Rpc, Voters};
 use super::Op;
 
 /// Describes a message in one line.
-pub fn describe_packet(packet: &Packet<Op>) -> String {
+pub(crate) fn describe_packet(packet: &Packet<Op>) -> String {
     let description = match &packet.rpc {
         Rpc::PreVote {
             last_log_index,
@@ -90,7 +90,7 @@ fn yes_or_no(value: bool) -> &'static str {
 }
 
 /// Describes a record that a server writes to its disk. The description is a verb phrase such as "enters term 2".
-pub fn describe_record(record: &Record<Op>) -> String {
+pub(crate) fn describe_record(record: &Record<Op>) -> String {
     match record {
         Record::Term {
             current_term,

@@ -33,7 +33,7 @@ struct Vote {
 
 /// Checks the safety properties from Figure 3 of the Raft paper after every step of the simulated cluster.
 #[derive(Default)]
-pub struct Invariants {
+pub(crate) struct Invariants {
     /// The leader of each term, as an index into `Cluster::servers`.
     leaders: BTreeMap<Term, usize>,
     /// The votes, keyed by (voter, term). A vote stays in this map even if the voter later loses its disk.
@@ -51,19 +51,19 @@ pub struct Invariants {
 
 impl Invariants {
     /// Returns whether `term` has had no leader so far.
-    pub fn is_new_term(&self, term: Term) -> bool {
+    pub(crate) fn is_new_term(&self, term: Term) -> bool {
         !self.leaders.contains_key(&term)
     }
 
     /// Records a read that is about to start.
-    pub fn record_read(&mut self, id: ReadId) {
+    pub(crate) fn record_read(&mut self, id: ReadId) {
         let last_committed = self.committed.keys().next_back().copied();
         self.min_read_indices
             .insert(id, last_committed.unwrap_or(0));
     }
 
     /// Checks server `i` and its output after a step.
-    pub fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
+    pub(crate) fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
         // Skip the next two checks if this server is the only voter. Such a server elects itself and commits entries on

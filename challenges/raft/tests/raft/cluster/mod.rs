@@ -22,13 +22,13 @@ use raft::{
 };
 use serde::{Deserialize, Serialize};
 
-pub use self::describe::{describe_packet, describe_record};
-pub use self::invariants::Invariants;
-pub use self::timed::TimedCluster;
+pub(crate) use self::describe::{describe_packet, describe_record};
+pub(crate) use self::invariants::Invariants;
+pub(crate) use self::timed::TimedCluster;
 
 /// A test command that consists only of a name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Op(pub String);
+pub(crate) struct Op(pub String);
 
 impl Command for Op {
     fn size_bytes(&self) -> usize {
@@ -38,7 +38,7 @@ impl Command for Op {
 
 /// A message in transit.
 #[derive(Clone, Debug)]
-pub struct InFlightMessage {
+pub(crate) struct InFlightMessage {
     pub from: usize,
     pub to: usize,
     pub packet: Packet<Op>,
@@ -49,7 +49,7 @@ pub struct InFlightMessage {
 }
 
 /// A server with its disk, clock and state machine.
-pub struct Server {
+pub(crate) struct Server {
     /// `None` while the server is down.
     pub raft: Option<Raft<Op>>,
     /// The records on the server's disk.
@@ -75,7 +75,7 @@ pub struct Server {
 }
 
 /// A cluster of servers `n1`, `n2`, ….
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub names: Vec<NodeId>,
     /// The number of servers in the initial configuration.
     pub initial_voter_count: usize,
@@ -89,7 +89,7 @@ pub struct Cluster {
 
 impl Server {
     /// Returns whether the server's stored admission state marks it as admitted.
-    pub fn is_admitted(&self) -> bool {
+    pub(crate) fn is_admitted(&self) -> bool {
         let status = self
             .admission_state
             .as_ref()
@@ -98,7 +98,7 @@ impl Server {
     }
 
     /// Returns whether the server is admitted and has recovered from any disk loss.
-    pub fn is_repaired(&self) -> bool {
+    pub(crate) fn is_repaired(&self) -> bool {
         let status = self
             .admission_state
             .as_ref()
@@ -122,7 +122,7 @@ impl Server {
 
 impl Cluster {
     /// Starts `size` servers with empty disks. The first `initial_voter_count` servers form the initial configuration.
-    pub fn new(size: usize, initial_voter_count: usize, config: Config, seed: u64) -> Self {
+    pub(crate) fn new(size: usize, initial_voter_count: usize, config: Config, seed: u64) -> Self {
         let server = |_| Server {
             raft: None,
             disk: Vec::new(),
@@ -153,7 +153,7 @@ impl Cluster {
     }
 
     /// Enables the admission protocol in a newly created cluster, and restarts all servers.
-    pub fn with_admission(mut self) -> Self {
+    pub(crate) fn with_admission(mut self) -> Self {
         self.has_admission = true;
         for i in 0..self.servers.len() {
             self.start(i);
@@ -162,7 +162,7 @@ impl Cluster {
     }
 
     /// Stops a server and empties its disk.
-    pub fn lose_disk(&mut self, i: usize) {
+    pub(crate) fn lose_disk(&mut self, i: usize) {
         self.crash(i, false);
         self.servers[i].disk.clear();
         self.servers[i].lost_disk_count += 1;
@@ -170,7 +170,7 @@ impl Cluster {
     }
 
     /// Starts a server from the contents of its disk.
-    pub fn start(&mut self, i: usize) {
+    pub(crate) fn start(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let persistent = server.persistent_state();
         server.start_count += 1;
@@ -193,7 +193,7 @@ impl Cluster {
 
     /// Crashes a server. If a disk write is in progress, the messages that were waiting for the write are lost.
     /// `write_completes` determines whether the records still reach the disk.
-    pub fn crash(&mut self, i: usize, write_completes: bool) {
+    pub(crate) fn crash(&mut self, i: usize, write_completes: bool) {
         let server = &mut self.servers[i];
         server.raft = None;
         if let Some(output) = server.pending_output.take()
@@ -209,7 +209,7 @@ impl Cluster {
     /// # Panics
     ///
     /// Panics if the server is down.
-    pub fn raft(&mut self, i: usize) -> &mut Raft<Op> {
+    pub(crate) fn raft(&mut self, i: usize) -> &mut Raft<Op> {
         self.servers[i]
             .raft
             .as_mut()
@@ -217,7 +217,7 @@ impl Cluster {
     }
 
     /// Advances the clock of one server.
-    pub fn advance_clock(&mut self, i: usize, duration: Duration) {
+    pub(crate) fn advance_clock(&mut self, i: usize, duration: Duration) {
         let server = &mut self.servers[i];
         server.now += duration;
         if let Some(raft) = &mut server.raft {
@@ -229,7 +229,7 @@ impl Cluster {
     }
 
     /// Advances the clock of one server to its next deadline.
-    pub fn advance_to_deadline(&mut self, i: usize) {
+    pub(crate) fn advance_to_deadline(&mut self, i: usize) {
         let server = &mut self.servers[i];
         if let Some(raft) = &mut server.raft {
             server.now = raft.deadline().max(server.now);
@@ -239,14 +239,14 @@ impl Cluster {
 
     /// Takes a server's output, and then writes the records, sends the messages and applies the committed entries.
     /// Returns the output.
-    pub fn process_output(&mut self, i: usize) -> Output<Op> {
+    pub(crate) fn process_output(&mut self, i: usize) -> Output<Op> {
         self.begin_write(i);
         self.finish_write(i)
     }
 
     /// Takes a server's output, and begins to write the output's records. Does nothing if the server is down or a write
     /// is already in progress.
-    pub fn begin_write(&mut self, i: usize) {
+    pub(crate) fn begin_write(&mut self, i: usize) {
         let server = &mut self.servers[i];
         if let (Some(raft), None) = (&mut server.raft, &server.pending_output) {
             if let Some(snapshot) = raft.snapshot_to_provide() {
@@ -268,7 +268,7 @@ impl Cluster {
 
     /// Lets a server send messages during a disk write. Only messages that need not wait for the write are sent.
     /// Returns the number of messages.
-    pub fn send_during_write(&mut self, i: usize) -> usize {
+    pub(crate) fn send_during_write(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
             return 0;
@@ -298,7 +298,7 @@ impl Cluster {
 
     /// Finishes the disk write, and then sends the output's messages and applies its committed entries. Returns the
     /// output.
-    pub fn finish_write(&mut self, i: usize) -> Output<Op> {
+    pub(crate) fn finish_write(&mut self, i: usize) -> Output<Op> {
         let Some(output) = self.servers[i].pending_output.take() else {
             return Output::default();
         };
@@ -327,7 +327,7 @@ impl Cluster {
     }
 
     /// Delivers a message, or drops it if its receiver is down.
-    pub fn deliver(&mut self, message: InFlightMessage) {
+    pub(crate) fn deliver(&mut self, message: InFlightMessage) {
         let from = self.names[message.from].clone();
         let server = &mut self.servers[message.to];
         let InFlightMessage { packet, note, .. } = message;
@@ -344,7 +344,7 @@ impl Cluster {
     ///
     /// If `config.local_snapshots` is set, the snapshot's data gets a prefix that only this server can parse. This
     /// simulates a snapshot that refers to local files.
-    pub fn compact(&mut self, i: usize) {
+    pub(crate) fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let data = if self.config.local_snapshots {
             format!("of server {i}: {}", serialize_state(&server.state))
@@ -358,7 +358,7 @@ impl Cluster {
     }
 
     /// Returns the index of the server with this name.
-    pub fn index_of(&self, name: &str) -> usize {
+    pub(crate) fn index_of(&self, name: &str) -> usize {
         self.names
             .iter()
             .position(|n| **n == *name)

@@ -12,14 +12,14 @@ const TICK_MS: u64 = 10;
 ///
 /// A server that has lost its disk may not vote or acknowledge entries until it is *admitted* to the cluster again.
 /// `with_admission` enables the protocol that admits such servers.
-pub struct TimedCluster {
+pub(crate) struct TimedCluster {
     pub cluster: Cluster,
     invariants: Invariants,
 }
 
 impl TimedCluster {
     /// Creates a cluster of `size` servers, all of which are voters.
-    pub fn new(size: usize, config: Config) -> Self {
+    pub(crate) fn new(size: usize, config: Config) -> Self {
         Self {
             cluster: Cluster::new(size, size, config, 0).with_admission(),
             invariants: Invariants::default(),
@@ -27,14 +27,18 @@ impl TimedCluster {
     }
 
     /// Runs for `ms` milliseconds, during which only the `connected` servers can reach each other.
-    pub fn run(&mut self, ms: u64, connected: &[usize]) {
+    pub(crate) fn run(&mut self, ms: u64, connected: &[usize]) {
         self.run_with(ms, |message| {
             connected.contains(&message.from) && connected.contains(&message.to)
         });
     }
 
     /// Runs for `ms` milliseconds. Delivers the messages that `is_delivered` accepts, and drops the rest.
-    pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlightMessage) -> bool) {
+    pub(crate) fn run_with(
+        &mut self,
+        ms: u64,
+        mut is_delivered: impl FnMut(&InFlightMessage) -> bool,
+    ) {
         for _ in 0..ms / TICK_MS {
             for message in std::mem::take(&mut self.cluster.network) {
                 if is_delivered(&message) {
@@ -52,7 +56,7 @@ impl TimedCluster {
 
     /// Returns the index of the leader, or `None` if no running server is a leader. If several servers consider
     /// themselves the leader, returns the one with the highest term.
-    pub fn leader(&self) -> Option<usize> {
+    pub(crate) fn leader(&self) -> Option<usize> {
         self.cluster
             .servers
             .iter()
@@ -64,27 +68,27 @@ impl TimedCluster {
     }
 
     /// Proposes a command to the leader.
-    pub fn write(&mut self, command: &str) {
+    pub(crate) fn write(&mut self, command: &str) {
         let leader = self.leader().expect("there is a leader");
         let result = self.cluster.raft(leader).propose(Op(command.to_owned()));
         result.expect("the server is the leader");
     }
 
     /// Restarts a server with an empty disk.
-    pub fn replace_disk(&mut self, i: usize) {
+    pub(crate) fn replace_disk(&mut self, i: usize) {
         self.cluster.lose_disk(i);
         self.cluster.start(i);
     }
 
     /// Restarts a server, and tells it what to do if its disk is empty.
-    pub fn restart(&mut self, i: usize, start_mode: StartMode) {
+    pub(crate) fn restart(&mut self, i: usize, start_mode: StartMode) {
         self.cluster.crash(i, true);
         self.cluster.servers[i].start_mode = start_mode;
         self.cluster.start(i);
     }
 
     /// Takes the messages that a server has logged.
-    pub fn take_log(&mut self, i: usize) -> String {
+    pub(crate) fn take_log(&mut self, i: usize) -> String {
         let admission = self.cluster.servers[i]
             .admission
             .as_mut()
@@ -93,17 +97,17 @@ impl TimedCluster {
     }
 
     /// Returns the reason why a server must stop, if any.
-    pub fn failure(&self, i: usize) -> Option<&str> {
+    pub(crate) fn failure(&self, i: usize) -> Option<&str> {
         self.cluster.servers[i].admission.as_ref()?.failure()
     }
 
-    pub fn is_admitted(&self, i: usize) -> bool {
+    pub(crate) fn is_admitted(&self, i: usize) -> bool {
         self.cluster.servers[i].is_admitted()
     }
 
     /// Asserts that each of `servers` has applied exactly `commands`.
     #[track_caller]
-    pub fn assert_applied(&self, servers: &[usize], commands: &[&str]) {
+    pub(crate) fn assert_applied(&self, servers: &[usize], commands: &[&str]) {
         for &i in servers {
             assert_eq!(self.cluster.servers[i].state, commands, "server {i}");
         }

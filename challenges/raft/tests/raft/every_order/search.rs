@@ -18,7 +18,7 @@ use raft::{DiskId, Founders, StartMode};
 use super::server::{Message, Promises, SERVER_COUNT, Server, Start};
 
 #[derive(Debug)]
-pub struct Scope {
+pub(super) struct Scope {
     pub first_starts: [StartMode; SERVER_COUNT],
     /// The mode of the server that restarts after losing its disk.
     pub replacement: StartMode,
@@ -27,7 +27,7 @@ pub struct Scope {
 }
 
 #[derive(Debug, Default)]
-pub struct Coverage {
+pub(super) struct Coverage {
     pub states: usize,
     /// The states in which a replacement has been admitted, and an entry has been committed.
     pub states_with_replacement: usize,
@@ -112,7 +112,7 @@ struct Search {
 /// # Errors
 ///
 /// Returns the first violation, with the steps that lead to it. Replies that change nothing are not listed as steps.
-pub fn search(scope: &Scope) -> Result<Coverage, String> {
+pub(super) fn search(scope: &Scope) -> Result<Coverage, String> {
     let mut search = Search::default();
     let mut network = Network::default();
     let running = std::array::from_fn(|server| {

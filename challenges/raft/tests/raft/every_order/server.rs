@@ -11,11 +11,11 @@ use raft::{
 
 use crate::cluster::{Op, describe_packet};
 
-pub const SERVER_COUNT: usize = 3;
+pub(super) const SERVER_COUNT: usize = 3;
 
 /// A message between two servers.
 #[derive(Clone, Debug)]
-pub struct Message {
+pub(super) struct Message {
     pub from: usize,
     pub to: usize,
     envelope: Envelope<Op>,
@@ -23,7 +23,7 @@ pub struct Message {
 
 /// The first start of a server on one disk.
 #[derive(Clone, Copy, Debug)]
-pub struct Start {
+pub(super) struct Start {
     pub server: usize,
     pub mode: StartMode,
     pub is_replacement: bool,
@@ -31,13 +31,13 @@ pub struct Start {
 
 /// What a disk's server has done that no other server may contradict, even after the disk is lost.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Promises {
+pub(super) struct Promises {
     pub led_terms: BTreeSet<Term>,
     /// The terms of the entries that the server has applied.
     pub committed: Vec<Term>,
 }
 
-pub struct Server {
+pub(super) struct Server {
     start: Start,
     raft: Raft<Op>,
     admission: Admission<Raft<Op>>,
@@ -45,20 +45,20 @@ pub struct Server {
     pub promises: Promises,
 }
 
-pub fn name(server: usize) -> NodeId {
+fn name(server: usize) -> NodeId {
     format!("n{server}").into()
 }
 
 impl Message {
     /// Returns the disk whose roll call this message answers, if it is such a response.
-    pub fn caller(&self) -> Option<DiskId> {
+    pub(super) fn caller(&self) -> Option<DiskId> {
         match self.envelope.admission {
             Some(Note::Present { caller, .. }) => Some(caller),
             _ => None,
         }
     }
 
-    pub fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let (packet, note) = self.envelope.clone().into_packet_and_note();
         let note = serde_json::to_string(&note).expect("a note can be serialized");
         format!(
@@ -71,7 +71,7 @@ impl Message {
 }
 
 impl Server {
-    pub fn new(start: Start) -> Self {
+    pub(super) fn new(start: Start) -> Self {
         // Timeouts are not random, because the search decides which server times out next.
         let timeout = Config::default().election_timeout.start;
         let config = Config {
@@ -96,14 +96,14 @@ impl Server {
         }
     }
 
-    pub fn receive(&mut self, message: &Message) {
+    pub(super) fn receive(&mut self, message: &Message) {
         let (packet, note) = message.envelope.clone().into_packet_and_note();
         self.admission
             .receive(&mut self.raft, self.now, &name(message.from), packet, note);
     }
 
     /// Lets the election timeout expire. A leader has none.
-    pub fn time_out(&mut self) {
+    pub(super) fn time_out(&mut self) {
         if !self.raft.is_leader() {
             self.now = self.raft.deadline();
             self.admission.tick(&mut self.raft, self.now);
@@ -116,7 +116,7 @@ impl Server {
     /// # Panics
     ///
     /// Panics if the server stops, or becomes a founder although it was told to rejoin.
-    pub fn output(&mut self) -> Vec<Message> {
+    pub(super) fn output(&mut self) -> Vec<Message> {
         self.admission.tick(&mut self.raft, self.now);
         while self.admission.take_log_message().is_some() {}
         assert_eq!(self.admission.failure(), None);
@@ -140,11 +140,11 @@ impl Server {
         messages.into_iter().map(to_message).collect()
     }
 
-    pub fn polling_disk(&self) -> Option<DiskId> {
+    pub(super) fn polling_disk(&self) -> Option<DiskId> {
         (!self.admission.is_admitted()).then(|| self.admission.state().disk)
     }
 
-    pub fn founders(&self) -> Founders {
+    pub(super) fn founders(&self) -> Founders {
         match &self.admission.state().status {
             Status::Member { founders, .. } => founders.clone(),
             Status::New | Status::Recovering => Founders::new(),
@@ -152,7 +152,7 @@ impl Server {
     }
 
     /// Returns a text that is equal for two servers only if they behave the same from now on.
-    pub fn fingerprint(&self) -> String {
+    pub(super) fn fingerprint(&self) -> String {
         let persistent = self.raft.persistent();
         format!(
             "{:#?}{persistent:?}{:?}{:?}",

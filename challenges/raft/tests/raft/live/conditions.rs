@@ -7,7 +7,7 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, RngExt};
 
 #[derive(Clone, Copy, Debug)]
-pub struct Conditions {
+pub(crate) struct Conditions {
     pub size: usize,
     /// The longest one-way delay of a message between nodes.
     pub latency: Duration,
@@ -21,7 +21,7 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    pub fn sample(rng: &mut impl Rng) -> Self {
+    pub(super) fn sample(rng: &mut impl Rng) -> Self {
         let latencies = [0, 100, rng.random_range(1..10), rng.random_range(10..100)];
         Self {
             size: *[3, 5].choose(rng).expect("not empty"),
@@ -33,7 +33,7 @@ impl Conditions {
         }
     }
 
-    pub fn round_trip(&self) -> Duration {
+    pub(crate) fn round_trip(&self) -> Duration {
         2 * self.latency
     }
 }

@@ -5,7 +5,7 @@
 //! `restarts.rs` need both.
 
 mod conditions;
-pub mod node;
+pub(crate) mod node;
 mod search;
 
 use std::cell::RefCell;
@@ -26,9 +26,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-pub use self::conditions::Conditions;
+pub(crate) use self::conditions::Conditions;
 use self::node::ListNode;
-pub use self::search::{Timing, search};
+pub(crate) use self::search::{Timing, search};
 
 /// The nodes' own limit for a request, as in `lin-kv`.
 const REQUEST_TIMEOUT: Duration = ms(900);
@@ -37,7 +37,7 @@ const POLL_INTERVAL: Duration = ms(10);
 
 /// A handle to a running cluster. Node `i` has the ID `n{i}`.
 #[derive(Clone)]
-pub struct LiveCluster {
+pub(crate) struct LiveCluster {
     pub conditions: Conditions,
     state: Rc<RefCell<State>>,
 }
@@ -70,7 +70,7 @@ struct Process {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Leadership {
+pub(crate) struct Leadership {
     pub node: usize,
     pub term: Term,
     /// The time of the leader's first AppendEntries request.
@@ -79,7 +79,7 @@ pub struct Leadership {
 
 /// A write that a node has acknowledged.
 #[derive(Clone, Copy, Debug)]
-pub struct Write {
+pub(crate) struct Write {
     pub element: u64,
     pub node: usize,
 }
@@ -92,7 +92,7 @@ struct Message<B> {
 
 impl LiveCluster {
     /// Runs `scenario` on a cluster with random conditions, whose clients are running but whose nodes are not.
-    pub fn run<T>(seed: Seed, scenario: impl AsyncFnOnce(Self, ChaCha8Rng) -> T) -> T {
+    pub(crate) fn run<T>(seed: Seed, scenario: impl AsyncFnOnce(Self, ChaCha8Rng) -> T) -> T {
         let mut rng = ChaCha8Rng::seed_from_u64(seed.0);
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
@@ -124,7 +124,7 @@ impl LiveCluster {
     }
 
     /// Starts a node with an empty disk.
-    pub fn start(&self, node: usize) {
+    pub(crate) fn start(&self, node: usize) {
         let (link, input, mut output) = Link::in_memory();
         let log = Rc::new(RefCell::new(String::new()));
         let node_log = Rc::clone(&log);
@@ -170,19 +170,19 @@ impl LiveCluster {
     }
 
     /// Kills a node. The messages that it has sent still arrive.
-    pub fn kill(&self, node: usize) {
+    pub(crate) fn kill(&self, node: usize) {
         let process = self.state.borrow_mut().processes.remove(&node);
         process.expect("the node has been started").task.abort();
     }
 
     /// Holds back the messages that one node sends to another from now on, until `duration` has passed.
-    pub fn stall(&self, from: usize, to: usize, duration: Duration) {
+    pub(crate) fn stall(&self, from: usize, to: usize, duration: Duration) {
         let until = Instant::now() + duration;
         self.state.borrow_mut().stalls.insert((from, to), until);
     }
 
     /// Stalls all links between two groups of nodes.
-    pub fn separate(&self, left: &[usize], right: &[usize], duration: Duration) {
+    pub(crate) fn separate(&self, left: &[usize], right: &[usize], duration: Duration) {
         for &a in left {
             for &b in right {
                 self.stall(a, b, duration);
@@ -191,17 +191,21 @@ impl LiveCluster {
         }
     }
 
-    pub fn log(&self, node: usize) -> String {
+    pub(crate) fn log(&self, node: usize) -> String {
         self.state.borrow().processes[&node].log.borrow().clone()
     }
 
-    pub fn has_exited(&self, node: usize) -> bool {
+    pub(crate) fn has_exited(&self, node: usize) -> bool {
         self.state.borrow().processes[&node].task.is_finished()
     }
 
     /// Waits until each of `nodes` has acknowledged a write, and returns how long that took. Returns `None` after
     /// `limit`. No write is sent before the nodes have found a leader by themselves, so an idle cluster stays idle.
-    pub async fn time_until_serving(&self, nodes: &[usize], limit: Duration) -> Option<Duration> {
+    pub(crate) async fn time_until_serving(
+        &self,
+        nodes: &[usize],
+        limit: Duration,
+    ) -> Option<Duration> {
         let start = Instant::now();
         while start.elapsed() <= limit {
             if nodes.iter().all(|&node| self.has_replicated(node)) {
@@ -227,7 +231,7 @@ impl LiveCluster {
 
     /// Returns whether a roll call has reported entries that no node has anymore. Only a cluster that has had no leader
     /// for an election timeout gives a valid answer, because only pre-votes show where the nodes' logs end.
-    pub fn has_lost_reported_entries(&self) -> bool {
+    pub(crate) fn has_lost_reported_entries(&self) -> bool {
         let state = self.state.borrow();
         state
             .processes
@@ -235,19 +239,19 @@ impl LiveCluster {
             .all(|process| process.log_end < state.best_reported_log)
     }
 
-    pub fn acknowledged_writes(&self) -> Vec<Write> {
+    pub(crate) fn acknowledged_writes(&self) -> Vec<Write> {
         self.state.borrow().acknowledged.clone()
     }
 
     /// Waits until a node has sent a message to another.
-    pub async fn first_message(&self) {
+    pub(crate) async fn first_message(&self) {
         while !self.state.borrow().has_traffic {
             sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Waits for a leader of a term after `term`.
-    pub async fn leader_after(&self, term: Term) -> Leadership {
+    pub(crate) async fn leader_after(&self, term: Term) -> Leadership {
         let deadline = Instant::now() + secs(60);
         while Instant::now() < deadline {
             if let Some(leader) = self
@@ -264,7 +268,7 @@ impl LiveCluster {
     }
 
     /// Appends a new element at a node. Returns whether the node acknowledged the write.
-    pub async fn write(self, node: usize) -> bool {
+    async fn write(self, node: usize) -> bool {
         let element = self.state.borrow().request_count;
         let reply = self
             .call(node, json!({"type": "append", "element": element}))
@@ -280,7 +284,7 @@ impl LiveCluster {
     }
 
     /// Adds `bytes` to the replicated state, and waits until the nodes have taken a snapshot of it.
-    pub async fn pad_state(&self, bytes: usize) {
+    pub(crate) async fn pad_state(&self, bytes: usize) {
         // Nodes take a snapshot once their log has 1 MiB. The state must be large by then, so it grows first.
         for request in [
             json!({"type": "pad", "state_bytes": bytes, "log_bytes": 0}),
@@ -292,7 +296,7 @@ impl LiveCluster {
     }
 
     /// Reads the list at a node. Returns `None` if the request fails.
-    pub async fn read(self, node: usize) -> Option<Vec<u64>> {
+    pub(crate) async fn read(self, node: usize) -> Option<Vec<u64>> {
         let mut reply = self.call(node, json!({"type": "read"})).await;
         serde_json::from_value(reply["list"].take()).ok()
     }

@@ -4,7 +4,7 @@ use glomers::prelude::*;
 use raft::{Message, Replica, StateMachine};
 
 #[derive(Default, Serialize, Deserialize)]
-pub struct List {
+pub(crate) struct List {
     elements: Vec<u64>,
     /// Makes snapshots larger.
     padding: String,
@@ -12,7 +12,7 @@ pub struct List {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Command {
+pub(crate) enum Command {
     Append(u64),
     /// Sets the size of the state's padding. `filler` only takes up space in the log.
     Pad {
@@ -35,7 +35,7 @@ impl StateMachine for List {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     Append {
         element: u64,
     },
@@ -49,13 +49,13 @@ pub enum Request {
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     AppendOk {},
     PadOk {},
     ReadOk { list: Vec<u64> },
 }
 
-pub struct ListNode(pub Replica<List>);
+pub(crate) struct ListNode(pub Replica<List>);
 
 impl Node for ListNode {
     type Request = Request;

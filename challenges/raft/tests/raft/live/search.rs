@@ -10,13 +10,13 @@ use super::LiveCluster;
 
 /// How long something took in one run, and how long it may take under that run's conditions.
 #[derive(Clone, Copy, Debug)]
-pub struct Timing {
+pub(crate) struct Timing {
     pub took: Duration,
     pub bound: Duration,
 }
 
 /// Runs `scenario` under random conditions for each seed, and asserts its bound. Prints the longest run for each bound.
-pub fn search(seeds: u64, scenario: impl AsyncFn(LiveCluster, ChaCha8Rng) -> Timing + Sync) {
+pub(crate) fn search(seeds: u64, scenario: impl AsyncFn(LiveCluster, ChaCha8Rng) -> Timing + Sync) {
     let runs = Mutex::new(Vec::new());
     for_seeds(seeds, |seed| {
         LiveCluster::run(seed, async |cluster, rng| {

@@ -11,37 +11,37 @@ pub(super) struct ClassCounts(Vec<(u32, u32)>);
 
 impl ClassCounts {
     /// Returns the count of a class.
-    pub fn get(&self, class: u32) -> u32 {
+    pub(super) fn get(&self, class: u32) -> u32 {
         self.position(class).map_or(0, |index| self.0[index].1)
     }
 
     /// Adds `amount` to the count of a class.
-    pub fn add(&mut self, class: u32, amount: u32) {
+    pub(super) fn add(&mut self, class: u32, amount: u32) {
         self.update(class, |count| count + amount);
     }
 
     /// Raises the count of a class to at least `minimum`.
-    pub fn raise(&mut self, class: u32, minimum: u32) {
+    pub(super) fn raise(&mut self, class: u32, minimum: u32) {
         self.update(class, |count| count.max(minimum));
     }
 
     /// Removes the classes for which `keep` returns `false`.
-    pub fn retain(&mut self, keep: impl Fn(u32) -> bool) {
+    pub(super) fn retain(&mut self, keep: impl Fn(u32) -> bool) {
         self.0.retain(|&(class, _)| keep(class));
     }
 
     /// Returns whether every count is at most the corresponding count in `other`.
-    pub fn is_subset_of(&self, other: &ClassCounts) -> bool {
+    pub(super) fn is_subset_of(&self, other: &ClassCounts) -> bool {
         self.iter().all(|(class, count)| count <= other.get(class))
     }
 
     /// Returns the sum of all counts.
-    pub fn total(&self) -> u32 {
+    pub(super) fn total(&self) -> u32 {
         self.iter().map(|(_, count)| count).sum()
     }
 
     /// Returns each class with its count, in ascending order of class.
-    pub fn iter(&self) -> impl Iterator<Item = (u32, u32)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, u32)> {
         self.0.iter().copied()
     }
 

@@ -105,7 +105,7 @@ struct Quota {
 impl Problem {
     /// Returns the first move of the search. The register starts in `state`, and the move places
     /// only the reads that match this state.
-    pub fn initial_move(&self, state: Symbol) -> Move {
+    pub(super) fn initial_move(&self, state: Symbol) -> Move {
         let root = Configuration {
             layer: 0,
             state,
@@ -170,7 +170,7 @@ impl Problem {
     }
 
     /// Returns the moves that place only answered calls. The most promising move is last.
-    pub fn moves(&self, config: &Configuration) -> Vec<Move> {
+    pub(super) fn moves(&self, config: &Configuration) -> Vec<Move> {
         let empty_path = UnansweredPath {
             state: config.state,
             ..UnansweredPath::default()
@@ -186,7 +186,7 @@ impl Problem {
 
     /// Returns the moves that start with unanswered calls, or `None` if finding them costs more
     /// than `max_effort`. The number of paths can be exponential in the number of unanswered calls.
-    pub fn moves_via_unanswered_calls(
+    pub(super) fn moves_via_unanswered_calls(
         &self,
         config: &Configuration,
         reuse_limit: ReuseLimit,

@@ -44,7 +44,7 @@ impl DominanceCache {
     /// Looks for a stored configuration that dominates `config`. If there is one, `config` has
     /// spent a matching call for each call that the stored configuration has spent. Returns those
     /// matching calls, which are a subset of `config.spent`.
-    pub fn find_dominating(
+    pub(super) fn find_dominating(
         &mut self,
         problem: &Problem,
         config: &Configuration,
@@ -64,7 +64,7 @@ impl DominanceCache {
 
     /// Stores `config`, but records only the calls in `spent` as spent. `spent` must be a subset of
     /// `config.spent`. Removes the stored configurations that the new entry dominates.
-    pub fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
+    pub(super) fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
         let entries = self.stored.entry(key(config)).or_default();
         self.comparisons += entries.len();
         entries.retain(|stored| {
@@ -77,7 +77,7 @@ impl DominanceCache {
     }
 
     /// Returns whether exactly this configuration is currently stored.
-    pub fn contains_exactly(&self, config: &Configuration) -> bool {
+    pub(super) fn contains_exactly(&self, config: &Configuration) -> bool {
         let is_same = |stored: &StoredConfiguration| {
             *stored.reads == *config.reads && stored.spent == config.spent
         };
@@ -87,7 +87,7 @@ impl DominanceCache {
 
     /// Returns how many pairs of configurations have been compared so far. These comparisons count
     /// against the search's work budget.
-    pub fn comparisons(&self) -> usize {
+    pub(super) fn comparisons(&self) -> usize {
         self.comparisons
     }
 }

@@ -21,7 +21,7 @@ impl RegisterOp {
     ///
     /// If the register holds a different value, the search looks for a possible writer of the
     /// required value among the operations whose outcome is unknown.
-    pub fn expected_value(self) -> Option<Symbol> {
+    pub(super) fn expected_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
             RegisterOp::Write(_) => None,
@@ -29,7 +29,7 @@ impl RegisterOp {
     }
 
     /// Returns the value that the operation stores, or `None` if it does not change the register.
-    pub fn written_value(self) -> Option<Symbol> {
+    pub(super) fn written_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
             // If `from` equals `to`, the operation changes nothing, so the search treats it like a
@@ -41,7 +41,7 @@ impl RegisterOp {
 
     /// Applies the operation to a register that holds `value`. Returns the register's new value, or
     /// `None` if the operation is illegal in that state.
-    pub fn step(self, value: Symbol) -> Option<Symbol> {
+    pub(super) fn step(self, value: Symbol) -> Option<Symbol> {
         match self.expected_value() {
             Some(needed) if needed != value => None,
             _ => Some(self.written_value().unwrap_or(value)),

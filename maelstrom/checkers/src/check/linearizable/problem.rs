@@ -87,7 +87,7 @@ pub(super) struct Problem {
 impl Problem {
     /// Prepares `calls` for the search. Drops an unanswered call if no other call could observe its
     /// effect.
-    pub fn new(calls: &[Call]) -> Problem {
+    pub(super) fn new(calls: &[Call]) -> Problem {
         let mut required = Vec::new();
         let mut unanswered = Vec::new();
         for (index, call) in calls.iter().enumerate() {
@@ -143,18 +143,18 @@ impl Problem {
     }
 
     /// Returns the number of layers. This equals the number of required calls.
-    pub fn layer_count(&self) -> u32 {
+    pub(super) fn layer_count(&self) -> u32 {
         self.required.len() as u32
     }
 
     /// Returns the pending calls of `layer` that only read, in ascending order.
-    pub fn pending_reads(&self, layer: u32) -> impl Iterator<Item = u32> {
+    pub(super) fn pending_reads(&self, layer: u32) -> impl Iterator<Item = u32> {
         self.pending(layer)
             .filter(|&call| self.op(call).written_value().is_none())
     }
 
     /// Returns the pending calls of `layer` that write a value, in ascending order.
-    pub fn pending_writes(&self, layer: u32) -> impl Iterator<Item = u32> {
+    pub(super) fn pending_writes(&self, layer: u32) -> impl Iterator<Item = u32> {
         self.pending(layer)
             .filter(|&call| self.op(call).written_value().is_some())
     }
@@ -171,24 +171,24 @@ impl Problem {
     }
 
     /// Returns the indices of the classes whose calls write `state`, in ascending order.
-    pub fn classes_that_write(&self, state: Symbol) -> &[u32] {
+    pub(super) fn classes_that_write(&self, state: Symbol) -> &[u32] {
         self.classes_by_state.get(&state).map_or(&[], Vec::as_slice)
     }
 
     /// Returns every state that some unanswered call writes.
-    pub fn values_of_unanswered_writes(&self) -> impl ExactSizeIterator<Item = Symbol> {
+    pub(super) fn values_of_unanswered_writes(&self) -> impl ExactSizeIterator<Item = Symbol> {
         self.classes_by_state.keys().copied()
     }
 
     /// Returns the operation of a required call.
-    pub fn op(&self, call: u32) -> RegisterOp {
+    pub(super) fn op(&self, call: u32) -> RegisterOp {
         self.required[call as usize].op
     }
 
     /// Returns how many calls of `class` are available in `layer`. A call is available if it was
     /// invoked before required call number `layer` returned. Returns zero if it is too late for any
     /// call to observe the effect of the class.
-    pub fn available_count(&self, class: u32, layer: u32) -> u32 {
+    pub(super) fn available_count(&self, class: u32, layer: u32) -> u32 {
         let OptionalClass {
             members,
             observable_until,
@@ -202,7 +202,7 @@ impl Problem {
     }
 
     /// Converts each step to the index of its call in the slice that was passed to `Problem::new`.
-    pub fn call_indices(&self, steps: &[Step]) -> Vec<usize> {
+    pub(super) fn call_indices(&self, steps: &[Step]) -> Vec<usize> {
         let mut used = vec![0; self.optional.len()];
         let mut indices = Vec::with_capacity(steps.len());
         for step in steps {

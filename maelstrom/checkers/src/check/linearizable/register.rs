@@ -123,14 +123,14 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Returns the value that a symbol stands for.
-    pub fn value(&self, symbol: Symbol) -> &'a Value {
+    pub(super) fn value(&self, symbol: Symbol) -> &'a Value {
         self.symbols.values[symbol as usize]
     }
 
     /// Converts the failed `write` and `cas` operations into calls, as if they had succeeded. Skips
     /// any operation that mentions a value without a symbol, because no call in `self.calls` uses
     /// such a value.
-    pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
+    pub(super) fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations
             .iter()
@@ -151,7 +151,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Returns the last `ok` completion before the history index `end_index`.
-    pub fn previous_ok(&self, end_index: usize) -> Option<&Operation> {
+    pub(super) fn previous_ok(&self, end_index: usize) -> Option<&Operation> {
         let completions = self
             .operations
             .iter()
@@ -162,7 +162,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Formats an operation, such as `cas 1 to 2`.
-    pub fn describe_op(&self, op: RegisterOp) -> String {
+    pub(super) fn describe_op(&self, op: RegisterOp) -> String {
         match op {
             RegisterOp::Read(v) => format!("read {}", self.value(v)),
             RegisterOp::Write(v) => format!("write {}", self.value(v)),
@@ -171,7 +171,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Formats a call's process and time interval, such as `process 3, 12.100–12.900 ms`.
-    pub fn format_process_and_time(&self, call: &Call) -> String {
+    pub(super) fn format_process_and_time(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
         let invocation = operation(call.invoked).expect("a call's times are history indices");
         let process = invocation.process;
@@ -200,7 +200,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Formats a call's operation, followed by its process and time interval.
-    pub fn describe_call(&self, call: &Call) -> String {
+    pub(super) fn describe_call(&self, call: &Call) -> String {
         format!(
             "{} ({})",
             self.describe_op(call.op),

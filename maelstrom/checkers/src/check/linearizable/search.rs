@@ -51,7 +51,7 @@ pub(super) struct Frontier {
 
 impl Frontier {
     /// Records that the search reached a configuration.
-    pub fn record_visit(&mut self, config: &Configuration) {
+    pub(super) fn record_visit(&mut self, config: &Configuration) {
         if config.layer > self.layer {
             *self = Frontier {
                 layer: config.layer,

@@ -137,7 +137,7 @@ impl Window {
     }
 
     /// Returns whether the window could be linearized if `extra_call` were allowed to take effect.
-    pub fn is_linearizable_with(&self, calls: &[Call], extra_call: Call) -> bool {
+    pub(super) fn is_linearizable_with(&self, calls: &[Call], extra_call: Call) -> bool {
         let window_calls = self.calls.iter().map(|&call| calls[call]);
         let start = window_calls.clone().map(|call| call.invoked).min();
         let end = window_calls.filter_map(|call| call.returned).max();

@@ -101,7 +101,7 @@ impl ErrorType {
 
     /// Returns whether this error type is usually a consequence of another anomaly. For example, a
     /// lost message often causes `PollSkip` and `Unseen` errors too.
-    pub fn is_consequence(self) -> bool {
+    pub(super) fn is_consequence(self) -> bool {
         use ErrorType::{IntPollSkip, NonmonotonicPoll, PollSkip, Unreached, Unseen};
         matches!(
             self,
@@ -112,7 +112,7 @@ impl ErrorType {
     /// Returns whether the anomaly may be transient, which means that later operations could
     /// resolve it. For example, a message that is unseen so far may still be returned by a later
     /// poll.
-    pub fn may_be_transient(self) -> bool {
+    pub(super) fn may_be_transient(self) -> bool {
         use ErrorType::{EmptyTransactionGraph, LostWrite, Unreached, Unseen};
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
     }

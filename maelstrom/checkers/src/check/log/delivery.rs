@@ -33,7 +33,7 @@ pub(super) struct Phantom<'h> {
 }
 
 impl Phantom<'_> {
-    pub fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let Phantom {
             poll, key, message, ..
         } = self;
@@ -50,7 +50,7 @@ impl Phantom<'_> {
         )
     }
 
-    pub fn to_uncheckable(&self) -> Uncheckable {
+    pub(super) fn to_uncheckable(&self) -> Uncheckable {
         let mut text = self.text();
         if !self.is_reversed {
             text += ", so the history cannot be checked";

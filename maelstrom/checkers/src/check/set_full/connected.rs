@@ -35,9 +35,9 @@ pub struct SlowestElement {
     /// The node that missed the element for longest.
     pub reader: String,
     /// The time at which the element became known.
-    pub known_at: Duration,
+    known_at: Duration,
     /// The time at which the reader's last read that missed the element began.
-    pub missed_at: Duration,
+    missed_at: Duration,
 }
 
 /// The connected latencies of the stable elements.
@@ -142,7 +142,7 @@ impl<'a> Cluster<'a> {
 
 impl ConnectedLatencies {
     /// Returns the entries for the results map. There are none if the latencies are unknown.
-    pub fn entries(&self) -> Vec<(&'static str, Value)> {
+    pub(super) fn entries(&self) -> Vec<(&'static str, Value)> {
         let mut entries = Vec::new();
         if !self.sorted.is_empty() {
             entries.push(("connected-latencies", quantiles_to_edn(&self.sorted)));

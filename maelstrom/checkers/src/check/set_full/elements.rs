@@ -46,7 +46,7 @@ pub(in crate::check) fn whole_millis(latency: Duration) -> Duration {
 impl Element<'_> {
     /// Returns the index of the add that brought the element into the cluster. If it was added
     /// several times, that is the first add to succeed.
-    pub fn origin_add(&self) -> usize {
+    pub(super) fn origin_add(&self) -> usize {
         self.acknowledgment.unwrap_or(self.add_invocation)
     }
 
@@ -81,7 +81,7 @@ pub(super) struct Elements<'h> {
 
 impl<'h> Elements<'h> {
     /// Records the invocation of an add. Invocations must be recorded in history order.
-    pub fn insert(&mut self, value: &'h Value, invocation: usize) {
+    pub(super) fn insert(&mut self, value: &'h Value, invocation: usize) {
         if self.indices.intern(value) == self.elements.len() {
             self.elements.push(Element {
                 value,
@@ -100,7 +100,7 @@ impl<'h> Elements<'h> {
     }
 
     /// Records that the add of `value` was acknowledged.
-    pub fn acknowledge(&mut self, value: &Value, completion: usize) {
+    pub(super) fn acknowledge(&mut self, value: &Value, completion: usize) {
         if let Some(index) = self.indices.get(value) {
             let element = &mut self.elements[index];
             element.acknowledgment.get_or_insert(completion);
@@ -115,7 +115,7 @@ impl<'h> Elements<'h> {
     /// it. So each element has at most one unsuccessful lookup per reader, and every successful
     /// lookup corresponds to a value in some read. The running time is thus linear in the total
     /// length of all reads, even if many reads are much shorter than the set.
-    pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
+    pub(super) fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed_by = HashMap::default();
         for read in &reads {
@@ -167,7 +167,7 @@ impl<'h> Elements<'h> {
 
     /// Returns all elements, sorted by value. `final_phase_start` is the index of the first
     /// operation of the final phase, if there is one.
-    pub fn into_sorted(self, final_phase_start: Option<usize>) -> Vec<Element<'h>> {
+    pub(super) fn into_sorted(self, final_phase_start: Option<usize>) -> Vec<Element<'h>> {
         let mut elements = self.elements;
         if let Some(start) = final_phase_start {
             for element in &mut elements {

@@ -53,7 +53,7 @@ const WORST_STALE_MAX: usize = 8;
 
 /// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+enum Outcome {
     /// The last read contains the element. If the element was known when the final phase began,
     /// every final read contains it too.
     Stable,

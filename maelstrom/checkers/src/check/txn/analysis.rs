@@ -32,11 +32,11 @@ struct Occurrences {
 
 /// The anomalies of a history.
 #[derive(Clone, Debug, Default)]
-pub struct Anomalies(BTreeMap<Anomaly, Occurrences>);
+pub(super) struct Anomalies(BTreeMap<Anomaly, Occurrences>);
 
 impl Anomalies {
     /// Records an occurrence of an anomaly. `make_example` is called only if the example is kept.
-    pub fn add(&mut self, anomaly: Anomaly, make_example: impl FnOnce() -> Example) {
+    pub(super) fn add(&mut self, anomaly: Anomaly, make_example: impl FnOnce() -> Example) {
         let occurrences = self.0.entry(anomaly).or_default();
         occurrences.count += 1;
         if occurrences.examples.len() < EXAMPLES_MAX {
@@ -58,7 +58,7 @@ impl Anomalies {
 }
 
 /// The consistency models that a history is checked against.
-pub struct RequestedModels {
+pub(super) struct RequestedModels {
     forbidden: BTreeSet<Anomaly>,
     /// The first requested model name that was not recognized.
     unknown_name: Option<String>,
@@ -66,7 +66,7 @@ pub struct RequestedModels {
 
 impl RequestedModels {
     /// Looks up models by name. If a name is not recognized, the verdict will be `Unknown`.
-    pub fn from_names(names: &[String]) -> RequestedModels {
+    pub(super) fn from_names(names: &[String]) -> RequestedModels {
         let models = names.iter().filter_map(|name| model::find_by_name(name));
         let unknown = names
             .iter()
@@ -88,7 +88,7 @@ impl RequestedModels {
     }
 
     /// Returns whether a transaction must see the writes that completed before it began.
-    pub fn forbids_stale_reads(&self) -> bool {
+    pub(super) fn forbids_stale_reads(&self) -> bool {
         let stale = Class {
             shape: Shape::GSingle,
             order: Order::Realtime,
@@ -114,7 +114,7 @@ impl RequestedModels {
 
 /// Finds cycles in the dependency graph, and adds them to `detected`. The graph includes edges for
 /// process order or real-time order if the requested models need them.
-pub fn find_cycles<'h>(
+pub(super) fn find_cycles<'h>(
     txns: &Transactions<'h>,
     dependencies: &dyn Dependencies<'h>,
     data_type: DataType,

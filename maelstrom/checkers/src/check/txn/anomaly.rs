@@ -6,7 +6,7 @@ use crate::check::Flaw;
 /// In an anti-dependency (`rw`), one transaction overwrites a version that another transaction
 /// read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Shape {
+pub(super) enum Shape {
     /// The cycle has only write-write dependencies (a dirty write).
     G0,
     /// The cycle has only write-write and write-read dependencies (circular information flow).
@@ -32,7 +32,7 @@ pub enum Order {
 
 /// The class of a cycle, such as `G1c-realtime`. It combines a shape and an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Class {
+pub(super) struct Class {
     /// The kinds and the arrangement of the cycle's data dependencies.
     pub shape: Shape,
     /// The strongest kind of ordering edge in the cycle. `Data` is the weakest, and `Realtime` is
@@ -42,7 +42,7 @@ pub struct Class {
 
 impl Class {
     /// Returns every class, most severe first. If class A implies class B, then A comes before B.
-    pub fn all() -> impl Iterator<Item = Class> {
+    pub(super) fn all() -> impl Iterator<Item = Class> {
         [Order::Data, Order::Process, Order::Realtime]
             .into_iter()
             .flat_map(|order| {
@@ -65,7 +65,7 @@ impl Class {
     /// `G-single` implies `G-nonadjacent`, which implies `G2`. A class also implies every class
     /// with the same shape and a stronger order. For example, `G1c` implies `G1c-realtime`, because
     /// adding real-time edges to a graph never removes a cycle.
-    pub fn implies(self, other: Class) -> bool {
+    pub(super) fn implies(self, other: Class) -> bool {
         let is_in_first_chain = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
             && self.shape <= other.shape
@@ -75,7 +75,7 @@ impl Class {
 
 /// An anomaly in a history of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Anomaly {
+pub(super) enum Anomaly {
     /// A read returned a list that contains an element more than once.
     DuplicateElements,
     /// The inferred order of a register's values (its version order) has a cycle.
@@ -103,7 +103,7 @@ pub enum Anomaly {
 
 impl Anomaly {
     /// Returns the name that identifies the anomaly in the results.
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         use {Order::*, Shape::*};
         match self {
             Anomaly::DuplicateElements => "duplicate-elements",
@@ -137,12 +137,12 @@ impl Anomaly {
     }
 
     /// Returns whether the anomaly makes the affected key's inferred version order unreliable.
-    pub fn makes_order_uncertain(self) -> bool {
+    pub(super) fn makes_order_uncertain(self) -> bool {
         matches!(self.flaw(), Flaw::Disordered | Flaw::Overwritten)
     }
 
     /// Returns the anomaly's general category (its `Flaw`). All checkers share these categories.
-    pub fn flaw(self) -> Flaw {
+    pub(super) fn flaw(self) -> Flaw {
         match self {
             Anomaly::DuplicateElements => Flaw::Duplicated,
             Anomaly::IncompatibleOrder | Anomaly::CyclicVersions => Flaw::Disordered,
@@ -153,7 +153,7 @@ impl Anomaly {
     }
 
     /// Returns a short description of the anomaly.
-    pub fn meaning(self) -> &'static str {
+    pub(super) fn meaning(self) -> &'static str {
         match self {
             Anomaly::DuplicateElements => "an element appears twice in one list",
             Anomaly::CyclicVersions => "the order of versions has a cycle",

@@ -13,7 +13,7 @@ use super::order::RealTime;
 ///
 /// Each component lists its transactions in ascending order. The components are sorted by their
 /// first transaction.
-pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> {
+pub(crate) fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> {
     let transaction_count = graph.node_count();
     // To represent the real-time order with few edges, add extra nodes called *moments*. Each
     // moment stands for the completion of one committed transaction. The moments are numbered
@@ -122,7 +122,7 @@ fn for_each_component(
 
 /// The strongly connected components of a graph.
 #[derive(Default)]
-pub struct Components {
+pub(crate) struct Components {
     /// The component number of each node. Components are numbered in topological order, so an edge
     /// never leads to a lower number. Where the edges allow it, the numbering follows the order of
     /// the nodes. For example, if the nodes are in chronological order, the components are roughly
@@ -134,7 +134,10 @@ pub struct Components {
 
 impl Components {
     /// Computes the components of the graph with the given edges.
-    pub fn from_edges(node_count: usize, edges: impl Iterator<Item = (Node, Node)>) -> Components {
+    pub(crate) fn from_edges(
+        node_count: usize,
+        edges: impl Iterator<Item = (Node, Node)>,
+    ) -> Components {
         let mut sources = vec![Vec::new(); node_count];
         for (source, target) in edges {
             sources[target].push(source);

@@ -35,7 +35,7 @@ impl DataType {
 
 /// One example of an anomaly.
 #[derive(Clone, Debug)]
-pub struct Example {
+pub(super) struct Example {
     /// The example in EDN, as it appears in the results.
     pub edn: Value,
     /// The example as text. It may have several lines, and has no trailing newline.
@@ -54,7 +54,7 @@ pub struct Example {
 
 impl Example {
     /// Creates an example that is not a cycle.
-    pub fn new(edn: Value, text: String, operations: Vec<usize>) -> Example {
+    pub(super) fn new(edn: Value, text: String, operations: Vec<usize>) -> Example {
         Example {
             edn,
             text,
@@ -68,7 +68,7 @@ impl Example {
     /// Creates an example of an anomalous read. `value` is the formatted result of the read.
     /// `extra_fields` are added to the EDN. `contradicted_fact` completes the sentence "it read
     /// this value, but ...".
-    pub fn for_read(
+    pub(super) fn for_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
         (read, value): (&MicroOp<'_>, String),
@@ -97,7 +97,7 @@ impl Example {
     }
 
     /// Sets the key and the versions that the anomaly involves.
-    pub fn with_subject(self, key: &Value, versions: Vec<Value>) -> Example {
+    pub(super) fn with_subject(self, key: &Value, versions: Vec<Value>) -> Example {
         Example {
             subject: Some((key.clone(), versions)),
             ..self
@@ -106,7 +106,7 @@ impl Example {
 
     /// Adds an operation to the list of operations that prove the anomaly. For example, the
     /// evidence for an anomalous read may include the operation that wrote the value.
-    pub fn with_evidence(mut self, operation: usize) -> Example {
+    pub(super) fn with_evidence(mut self, operation: usize) -> Example {
         self.operations.insert(0, operation);
         self
     }
@@ -120,7 +120,7 @@ pub struct Dependency {
     /// invocation if it never completed.
     pub first: usize,
     /// The history index of the second transaction, which depends on the first.
-    pub second: usize,
+    second: usize,
     /// The kind of dependency: `ww`, `wr`, `rw`, `process` or `realtime`.
     pub relation: &'static str,
     /// The key that causes the dependency, or `None` for process and real-time order.
@@ -137,12 +137,12 @@ pub struct Dependency {
     pub steps: Option<(usize, usize)>,
     /// A human-readable reason for the dependency. It refers to the transactions of the cycle as
     /// `T1`, `T2` and so on.
-    pub reason: String,
+    reason: String,
 }
 
 /// Explains dependency cycles. For each edge, the explainer finds the operations that caused the
 /// dependency.
-pub struct Explainer<'a, 'h> {
+pub(super) struct Explainer<'a, 'h> {
     /// The transactions.
     pub txns: &'a Transactions<'h>,
     /// Provides the data dependencies (`ww`, `wr` and `rw`) between the transactions.
@@ -153,7 +153,7 @@ pub struct Explainer<'a, 'h> {
 
 impl<'h> Explainer<'_, 'h> {
     /// Describes a cycle with the reason for each of its edges.
-    pub fn explain_cycle(&self, cycle: &Cycle) -> Example {
+    pub(super) fn explain_cycle(&self, cycle: &Cycle) -> Example {
         let operations = cycle
             .nodes
             .iter()

@@ -22,7 +22,7 @@ pub type Node = usize;
 
 /// The kind of a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Relation {
+pub(crate) enum Relation {
     /// Write dependency: the second transaction overwrote a version that the first wrote.
     Ww,
     /// Read dependency: the second transaction read a version that the first wrote.
@@ -46,7 +46,7 @@ impl Relation {
     ];
 
     /// Returns the name that identifies the relation in the results.
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Relation::Ww => "ww",
             Relation::Wr => "wr",
@@ -59,11 +59,11 @@ impl Relation {
 
 /// A set of relations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Relations(u8);
+pub(super) struct Relations(u8);
 
 impl Relations {
     /// Creates a set of the given relations.
-    pub const fn of(relations: &[Relation]) -> Relations {
+    pub(super) const fn of(relations: &[Relation]) -> Relations {
         let mut bits = 0;
         let mut i = 0;
         while i < relations.len() {
@@ -74,22 +74,22 @@ impl Relations {
     }
 
     /// Returns whether the set contains `relation`.
-    pub fn contains(self, relation: Relation) -> bool {
+    pub(super) fn contains(self, relation: Relation) -> bool {
         self.0 & (1 << relation as u8) != 0
     }
 
     /// Returns the union of the two sets.
-    pub fn union(self, other: Relations) -> Relations {
+    pub(super) fn union(self, other: Relations) -> Relations {
         Relations(self.0 | other.0)
     }
 
     /// Returns whether the two sets intersect.
-    pub fn intersects(self, other: Relations) -> bool {
+    pub(super) fn intersects(self, other: Relations) -> bool {
         self.0 & other.0 != 0
     }
 
     /// Returns the relations that are in both sets, in the declaration order of [`Relation`].
-    pub fn intersection(self, other: Relations) -> impl Iterator<Item = Relation> {
+    pub(super) fn intersection(self, other: Relations) -> impl Iterator<Item = Relation> {
         let both = Relations(self.0 & other.0);
         Relation::ALL
             .into_iter()
@@ -100,14 +100,14 @@ impl Relations {
 /// A reference to one micro-operation (a read or write, also called a *step*) of a transaction. The
 /// fields are only 32 bits wide, because a long history has millions of micro-operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Access {
+pub(super) struct Access {
     node: u32,
     step: u32,
 }
 
 impl Access {
     /// Creates a reference to step `step` of transaction `node`.
-    pub fn new(node: Node, step: usize) -> Access {
+    pub(super) fn new(node: Node, step: usize) -> Access {
         Access {
             node: node as u32,
             step: step as u32,
@@ -115,12 +115,12 @@ impl Access {
     }
 
     /// Returns the transaction.
-    pub fn node(self) -> Node {
+    pub(super) fn node(self) -> Node {
         self.node as Node
     }
 
     /// Returns the index of the step within its transaction.
-    pub fn step(self) -> usize {
+    pub(super) fn step(self) -> usize {
         self.step as usize
     }
 }
@@ -128,7 +128,7 @@ impl Access {
 /// A dependency between two transactions that access the same key. The transaction that contains
 /// the step `first` must precede the transaction that contains the step `second`.
 #[derive(Clone, Copy, Debug)]
-pub struct Link<'h> {
+pub(super) struct Link<'h> {
     /// The kind of dependency.
     pub relation: Relation,
     /// The first transaction's access to the key.
@@ -145,7 +145,7 @@ pub struct Link<'h> {
 }
 
 /// A source of links.
-pub trait Dependencies<'h> {
+pub(super) trait Dependencies<'h> {
     /// Calls `yield_link` for every incoming link of the transaction `second`. The links may
     /// include self-loops.
     fn links_to(&self, second: Node, yield_link: &mut dyn FnMut(Link<'h>));
@@ -155,25 +155,25 @@ pub trait Dependencies<'h> {
 /// links, so each link is packed into four bytes. The high 27 bits hold the index of the source
 /// transaction, and the low five bits hold the set of relations.
 #[derive(Clone, Copy, Debug)]
-pub struct PackedLink(u32);
+pub(crate) struct PackedLink(u32);
 
 impl PackedLink {
     const RELATION_BITS: u32 = Relation::ALL.len() as u32;
 
     /// Returns the source of the link: the transaction that must come first.
-    pub fn source(self) -> Node {
+    pub(crate) fn source(self) -> Node {
         (self.0 >> Self::RELATION_BITS) as Node
     }
 
     /// Returns the relations of the link.
-    pub fn relations(self) -> Relations {
+    pub(super) fn relations(self) -> Relations {
         Relations((self.0 & ((1 << Self::RELATION_BITS) - 1)) as u8)
     }
 }
 
 /// The dependencies between transactions, stored as adjacency lists of incoming links.
 #[derive(Debug)]
-pub struct Graph {
+pub(crate) struct Graph {
     /// For each node, the index in `links` at which its incoming links start. One extra element at
     /// the end holds the length of `links`.
     starts: Vec<u32>,
@@ -185,7 +185,7 @@ impl Graph {
     /// Builds a graph of `node_count` transactions. Calls `links_to(transaction, add_link)` once
     /// per transaction. That function must call `add_link(source, relation)` for each incoming link
     /// of the transaction.
-    pub fn build(
+    pub(crate) fn build(
         node_count: usize,
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),
     ) -> Graph {
@@ -211,17 +211,17 @@ impl Graph {
     }
 
     /// Returns the number of nodes.
-    pub fn node_count(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.starts.len() - 1
     }
 
     /// Returns whether the graph has no links.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.links.is_empty()
     }
 
     /// Returns the incoming links of a transaction.
-    pub fn links_to(&self, second: Node) -> &[PackedLink] {
+    pub(crate) fn links_to(&self, second: Node) -> &[PackedLink] {
         &self.links[self.starts[second] as usize..self.starts[second + 1] as usize]
     }
 }

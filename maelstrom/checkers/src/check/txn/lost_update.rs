@@ -36,7 +36,7 @@ struct FirstRead<'h> {
 ///
 /// If a transaction reads a key several times, only its first read is considered. That read counts
 /// only if the transaction later wrote the key.
-pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
+pub(super) fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     let mut updates = collect_updates(txns);
     updates.sort_unstable_by_key(|update| (update.key, update.length, update.node));
     for updates in updates.chunk_by_mut(|a, b| (a.key, a.length) == (b.key, b.length)) {

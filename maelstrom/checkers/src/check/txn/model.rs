@@ -18,7 +18,7 @@ use super::anomaly::Shape::{self, *};
 use super::anomaly::{Class, Order};
 
 /// A consistency model.
-pub struct Model {
+pub(super) struct Model {
     /// The canonical name.
     pub name: &'static str,
     /// Alternative names.
@@ -140,7 +140,7 @@ pub fn canonical_model_name(name: &str) -> Option<&'static str> {
 }
 
 /// Looks up a model by its name or an alias.
-pub fn find_by_name(name: &str) -> Option<&'static Model> {
+pub(super) fn find_by_name(name: &str) -> Option<&'static Model> {
     MODELS
         .iter()
         .find(|model| model.name == name || model.aliases.contains(&name))
@@ -164,7 +164,7 @@ impl Model {
     }
 
     /// Returns all anomalies that this model forbids.
-    pub fn forbidden(&'static self) -> BTreeSet<Anomaly> {
+    pub(super) fn forbidden(&'static self) -> BTreeSet<Anomaly> {
         self.self_and_implied_models()
             .iter()
             .flat_map(|model| model.forbids)
@@ -185,7 +185,7 @@ pub struct Boundary {
 }
 
 /// Returns the models that the given anomalies rule out.
-pub fn boundary(anomalies: &BTreeSet<Anomaly>) -> Boundary {
+pub(super) fn boundary(anomalies: &BTreeSet<Anomaly>) -> Boundary {
     let is_violated = |model: &'static Model| !model.forbidden().is_disjoint(anomalies);
     let mut boundary = Boundary::default();
     for model in MODELS.iter().filter(|model| is_violated(model)) {

@@ -23,7 +23,7 @@ impl RealTime {
     /// Builds the order from one `(start, end)` pair per transaction. `end` is `Some` only for a
     /// transaction that is known to have committed. The committed transactions must appear in order
     /// of their end times.
-    pub fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
+    pub(crate) fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
         let completed: Vec<(usize, u32)> = spans
             .clone()
             .zip(0..)
@@ -38,7 +38,7 @@ impl RealTime {
     }
 
     /// Returns whether the order is empty, which means that no transaction has a predecessor.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.predecessor_counts.iter().all(|count| *count == 0)
     }
 
@@ -65,7 +65,7 @@ impl RealTime {
 
     /// Calls `yield_pair(i, j)` whenever `nodes[i]` directly precedes `nodes[j]` in real time.
     /// Omits pairs that are implied by transitivity.
-    pub fn for_each_edge(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
+    pub(crate) fn for_each_edge(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
         if !self.completed.is_empty() {
             let completion_rank = |node: Node| self.completed.binary_search(&(node as u32)).ok();
             let span = |&node: &Node| {
@@ -99,7 +99,7 @@ struct Event {
 ///
 /// The spans in the frontier all overlap in time. The number of direct predecessors is therefore at
 /// most the number of concurrent clients.
-pub fn for_each_direct_pair(
+pub(super) fn for_each_direct_pair(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),
 ) {

@@ -19,7 +19,7 @@ fn entries(process: u64, txn: &str) -> [String; 2] {
 
 /// Returns a history in which all transactions are concurrent. Each transaction runs in its own
 /// process.
-pub fn concurrent(txns: &[&str]) -> History {
+pub(super) fn concurrent(txns: &[&str]) -> History {
     let entries = (0..).zip(txns).map(|(process, txn)| entries(process, txn));
     let (invocations, completions): (Vec<String>, Vec<String>) =
         entries.map(<(_, _)>::from).unzip();
@@ -28,7 +28,7 @@ pub fn concurrent(txns: &[&str]) -> History {
 
 /// Returns a history in which the transactions run one after another. Each pair holds a process
 /// number and a transaction.
-pub fn sequential(txns: &[(u64, &str)]) -> History {
+pub(super) fn sequential(txns: &[(u64, &str)]) -> History {
     let entries = txns
         .iter()
         .flat_map(|&(process, txn)| entries(process, txn));
@@ -36,7 +36,7 @@ pub fn sequential(txns: &[(u64, &str)]) -> History {
 }
 
 /// Converts the names of consistency models to owned strings.
-pub fn models(names: &[&str]) -> Vec<String> {
+pub(super) fn models(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
@@ -44,7 +44,7 @@ pub fn models(names: &[&str]) -> Vec<String> {
 /// verdict must be `valid`. Otherwise the verdict must be `invalid`, and the analysis must have an
 /// explanation.
 #[track_caller]
-pub fn assert_reports(analysis: &TxnAnalysis, anomalies: &[&str]) {
+pub(super) fn assert_reports(analysis: &TxnAnalysis, anomalies: &[&str]) {
     let text = analysis.explanation();
     assert_eq!(analysis.anomaly_types(), anomalies, "{text:#?}");
     assert_eq!(

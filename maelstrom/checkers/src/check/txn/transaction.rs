@@ -36,14 +36,14 @@ pub struct Transaction<'h> {
     /// The invocation, if the history has it.
     invocation: Option<&'h Operation>,
     /// The outcome: `Ok` (committed), `Fail` (aborted) or `Info` (unknown).
-    pub outcome: Kind,
+    pub(super) outcome: Kind,
     /// The steps, in order.
     pub micro_ops: Box<[MicroOp<'h>]>,
 }
 
 impl<'h> Transaction<'h> {
     /// Returns the invocation, or the completion if the history has no invocation.
-    pub fn start_entry(&self) -> &'h Operation {
+    pub(super) fn start_entry(&self) -> &'h Operation {
         self.invocation.unwrap_or(self.operation)
     }
 
@@ -162,7 +162,7 @@ impl<'h> Transactions<'h> {
     /// Returns each transaction's predecessor, which is the previous committed transaction of the
     /// same process. The entry is `None` if there is no predecessor, or if the transaction itself
     /// is not known to have committed.
-    pub fn session_predecessors(&self) -> Vec<Option<Node>> {
+    pub(super) fn session_predecessors(&self) -> Vec<Option<Node>> {
         let mut last_by_process: BTreeMap<Process, Node> = BTreeMap::new();
         let mut predecessors = vec![None; self.all.len()];
         for (node, txn) in self.committed() {

@@ -70,7 +70,7 @@ impl OutcomeSignals {
     }
 
     /// Returns whether any error field, success flag or status has a value that was not recognized.
-    pub fn has_unrecognized_values(&self) -> bool {
+    pub(crate) fn has_unrecognized_values(&self) -> bool {
         self.0.values().any(|signal| {
             matches!(
                 signal,

@@ -59,7 +59,7 @@ pub(in crate::reader) struct Row<'t> {
 }
 
 impl Block {
-    pub fn rows<'t>(&'t self, shapes: &'t [Vec<u32>]) -> impl Iterator<Item = Row<'t>> {
+    pub(super) fn rows<'t>(&'t self, shapes: &'t [Vec<u32>]) -> impl Iterator<Item = Row<'t>> {
         let mut rest = &self.values[..];
         self.rows.iter().map(move |&(line, shape)| {
             let shape = shape as usize;
@@ -75,14 +75,14 @@ impl Block {
 }
 
 impl Table {
-    pub fn rows(&self) -> impl Iterator<Item = Row<'_>> {
+    pub(super) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.blocks
             .iter()
             .flat_map(|block| block.rows(&self.shapes))
     }
 
     /// Returns the IDs of the distinct field names, in order of first appearance.
-    pub fn names(&self) -> Vec<u32> {
+    pub(super) fn names(&self) -> Vec<u32> {
         let mut seen = HashSet::default();
         let names = self.shapes.iter().flatten().copied();
         names.filter(|name| seen.insert(*name)).collect()

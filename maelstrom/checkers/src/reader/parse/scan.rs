@@ -73,14 +73,14 @@ pub(super) struct Scanner<'t> {
 }
 
 impl<'t> Scanner<'t> {
-    pub fn new(text: &'t str, notation: Notation, position: Position) -> Scanner<'t> {
+    pub(super) fn new(text: &'t str, notation: Notation, position: Position) -> Scanner<'t> {
         Scanner {
             reader: Reader::new(text, notation, position.text),
             is_in_document: position.is_in_document,
         }
     }
 
-    pub fn position(&self) -> Position {
+    pub(super) fn position(&self) -> Position {
         Position {
             text: self.reader.position,
             is_in_document: self.is_in_document,
@@ -91,7 +91,7 @@ impl<'t> Scanner<'t> {
     /// `#jepsen.history.Op`, and Markdown code fences. (A history that was pasted from a README or
     /// a chat may include the fences.) Returns the first byte after the skipped text, or `None` at
     /// the end of the text.
-    pub fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
+    pub(super) fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.reader.skip_to_token()? {
             if byte == b'{' {
                 return Ok(Some(byte));
@@ -116,7 +116,7 @@ impl<'t> Scanner<'t> {
     }
 
     /// Reads the next entry into `fields`. Returns `false` if there are no more entries.
-    pub fn read_entry(
+    pub(super) fn read_entry(
         &mut self,
         cells: &mut Cells,
         name_cache: &mut FieldNameCache,

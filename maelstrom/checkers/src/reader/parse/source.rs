@@ -56,7 +56,7 @@ pub(super) struct ChunkBuffer {
 
 impl ChunkBuffer {
     /// Reads the first chunk.
-    pub fn read_first(source: &mut dyn Read) -> Result<ChunkBuffer> {
+    pub(super) fn read_first(source: &mut dyn Read) -> Result<ChunkBuffer> {
         let mut buffer = ChunkBuffer {
             bytes: Vec::new(),
             is_at_eof: false,
@@ -82,7 +82,7 @@ impl ChunkBuffer {
     /// Returns the buffered text. If the buffer ends in the middle of a UTF-8 character, that
     /// character is left out. `lines_before` is the number of lines that precede the buffer in the
     /// file. That number is used only in error messages.
-    pub fn text(&self, lines_before: u32) -> Result<&str> {
+    pub(super) fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
             Err(error) if error.error_len().is_none() && !self.is_at_eof => {
@@ -99,7 +99,7 @@ impl ChunkBuffer {
 
     /// Parses all entries in file order, and returns them together with the scanner's final
     /// position. `start` is the byte offset at which parsing begins.
-    pub fn parse_entries(
+    pub(super) fn parse_entries(
         mut self,
         source: &mut dyn Read,
         notation: Notation,

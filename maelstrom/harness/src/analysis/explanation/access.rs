@@ -32,7 +32,7 @@ pub(super) struct Access {
 }
 
 impl Access {
-    pub fn payload(&self) -> Payload {
+    pub(super) fn payload(&self) -> Payload {
         Payload {
             name: Some(self.key.clone()),
             data: self.value.clone(),

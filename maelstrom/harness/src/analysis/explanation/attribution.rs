@@ -25,7 +25,7 @@ macro_rules! causes {
 
         impl Cause {
             /// Returns the name that appears in `results.json`.
-            pub fn name(self) -> &'static str {
+            pub(crate) fn name(self) -> &'static str {
                 match self {
                     $(Cause::$variant => $name,)*
                 }
@@ -71,14 +71,14 @@ causes! {
 
 impl Cause {
     /// These causes say that values did not spread, but not why.
-    pub const OF_UNSENT_VALUES: [Cause; 3] = [
+    pub(super) const OF_UNSENT_VALUES: [Cause; 3] = [
         Cause::NotForwarded,
         Cause::NeverSent,
         Cause::OwnAdditionsOnly,
     ];
 
     /// These causes say that a node stopped working.
-    pub const OF_STOPPED_NODE: [Cause; 2] = [Cause::UnansweredRequest, Cause::SilentNode];
+    pub(super) const OF_STOPPED_NODE: [Cause; 2] = [Cause::UnansweredRequest, Cause::SilentNode];
 }
 
 /// A selection of events, and the cause to which they attribute an anomaly, if any.
@@ -98,7 +98,7 @@ pub(super) struct Attribution<'a> {
 
 impl<'a> Draft<'a> {
     /// Concludes that the events show `cause`, which `clause` states.
-    pub fn blame(self, cause: Cause, clause: impl Into<String>) -> Attribution<'a> {
+    pub(super) fn blame(self, cause: Cause, clause: impl Into<String>) -> Attribution<'a> {
         Attribution {
             cause: Some(cause),
             clause: Some(clause.into()),
@@ -108,7 +108,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Concludes that a value could not get from one node to another, if no server sent another any message.
-    pub fn blame_absent_messages(&self) -> Option<Attribution<'a>> {
+    pub(super) fn blame_absent_messages(&self) -> Option<Attribution<'a>> {
         let table = self.records.table;
         let is_silent =
             !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
@@ -118,7 +118,7 @@ impl<'a> Draft<'a> {
         })
     }
 
-    pub fn without_cause(self) -> Attribution<'a> {
+    pub(super) fn without_cause(self) -> Attribution<'a> {
         Attribution {
             draft: self,
             cause: None,
@@ -132,20 +132,20 @@ impl<'a> Draft<'a> {
 }
 
 impl Attribution<'_> {
-    pub fn with_claim(mut self, claim: String) -> Self {
+    pub(super) fn with_claim(mut self, claim: String) -> Self {
         self.claim = Some(claim);
         self
     }
 
     /// Adds a remark on how much of the anomaly the cause accounts for.
-    pub fn with_extent(mut self, remark: &str, is_whole: bool) -> Self {
+    pub(super) fn with_extent(mut self, remark: &str, is_whole: bool) -> Self {
         self.clause = self.clause.map(|clause| format!("{clause}; {remark}"));
         self.is_partial = !is_whole;
         self
     }
 
     /// Makes the cause depend on a fault.
-    pub fn due_to_fault(mut self, fault: &FaultInterval) -> Self {
+    pub(super) fn due_to_fault(mut self, fault: &FaultInterval) -> Self {
         let until = match &*fault.name {
             // These are injected at one instant. A longer range would also remove faults that began meanwhile.
             "kill" | "pause" => fault.from,
@@ -157,7 +157,7 @@ impl Attribution<'_> {
     }
 
     /// Makes the cause depend on the loss of a message, if that message was dropped.
-    pub fn due_to_drop(mut self, message: &MessageRow) -> Self {
+    pub(super) fn due_to_drop(mut self, message: &MessageRow) -> Self {
         if matches!(message.fate, Some(Fate::Partitioned | Fate::Lost)) {
             self.intervention = Some(Intervention::Deliver(message.id));
         } else if let Some(kill) = self.draft.records.fault_that_dropped(message) {
@@ -167,7 +167,7 @@ impl Attribution<'_> {
     }
 
     /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.
-    pub fn explain(mut self, anomaly: &str, claim: &str) -> Diagnosis {
+    pub(super) fn explain(mut self, anomaly: &str, claim: &str) -> Diagnosis {
         if self.draft.records.budget.is_spent() {
             self.evidence = Some(Evidence::SearchTooLong);
             if self.cause.take().is_some() {

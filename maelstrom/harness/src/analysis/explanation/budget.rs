@@ -23,7 +23,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    pub fn for_record(table: &MessageTable) -> Budget {
+    pub(super) fn for_record(table: &MessageTable) -> Budget {
         let pass: usize = table.rows.iter().map(|row| table.body(row).len()).sum();
         Budget {
             steps_left: Cell::new(pass.saturating_mul(PASSES).saturating_add(STEPS_MIN)),
@@ -32,17 +32,17 @@ impl Budget {
     }
 
     /// Takes steps from the budget, and returns whether it had that many.
-    pub fn spend(&self, steps: usize) -> bool {
+    pub(super) fn spend(&self, steps: usize) -> bool {
         self.steps_left.update(|left| left.saturating_sub(steps));
         !self.is_spent()
     }
 
     /// Returns whether the budget allows for the few passes that one more example may take.
-    pub fn has_reserve(&self) -> bool {
+    pub(super) fn has_reserve(&self) -> bool {
         self.steps_left.get() > self.pass.saturating_mul(PASSES / 2)
     }
 
-    pub fn is_spent(&self) -> bool {
+    pub(super) fn is_spent(&self) -> bool {
         self.steps_left.get() == 0
     }
 }

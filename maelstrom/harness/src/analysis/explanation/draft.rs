@@ -35,7 +35,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub fn new(records: &'a Records<'_>) -> Draft<'a> {
+    pub(super) fn new(records: &'a Records<'_>) -> Draft<'a> {
         Draft {
             records,
             subject: Subject::default(),
@@ -46,7 +46,13 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds an event, and returns its index for use in marks. `place` names the node at which the event happened.
-    pub fn add_event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
+    pub(super) fn add_event(
+        &mut self,
+        at: Duration,
+        place: &str,
+        text: String,
+        record: Record,
+    ) -> usize {
         self.events.push(Event {
             at,
             place: place.to_owned(),
@@ -57,14 +63,14 @@ impl<'a> Draft<'a> {
     }
 
     /// Appends `text` to the sentence of an event, before the final period.
-    pub fn append_to_event(&mut self, event: usize, text: &str) {
+    pub(super) fn append_to_event(&mut self, event: usize, text: &str) {
         let sentence = &mut self.events[event].text;
         sentence.insert_str(sentence.len() - 1, text);
     }
 
     /// Returns the index of a node's lane, adding a lane at the bottom if necessary. An empty `node` means "all nodes".
     /// In that case, no lane is added, and the result is 0.
-    pub fn ensure_lane(&mut self, node: &str) -> usize {
+    pub(super) fn ensure_lane(&mut self, node: &str) -> usize {
         let lanes = &mut self.timeline.lanes;
         if node.is_empty() {
             return 0;
@@ -78,7 +84,7 @@ impl<'a> Draft<'a> {
 
     /// Adds a mark for an event. The mark extends from the lane of `nodes[0]` to the lane of `nodes[1]`. `from` is the
     /// mark's start time, and `to` is its end time, if it has one.
-    pub fn add_mark(
+    pub(super) fn add_mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
         shape: Shape,
@@ -99,7 +105,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a mark to the lane of `node`. The mark starts at the time of `event`.
-    pub fn add_mark_at_event(
+    pub(super) fn add_mark_at_event(
         &mut self,
         event: usize,
         shape: Shape,
@@ -112,7 +118,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Ends all of a node's *spans* at the given time. A span is a bar that shows how long the node was in some state.
-    pub fn close_spans(&mut self, node: &str, at: Duration) {
+    pub(super) fn close_spans(&mut self, node: &str, at: Duration) {
         let lane = self.ensure_lane(node);
         let spans = self
             .timeline
@@ -126,7 +132,7 @@ impl<'a> Draft<'a> {
 
     /// Adds an event and a mark for a server-to-server message, and returns the event's index. The event's time is the
     /// arrival time, or the send time if the message never arrived.
-    pub fn add_message(
+    pub(super) fn add_message(
         &mut self,
         message: &MessageRow,
         tone: Tone,
@@ -148,7 +154,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Like `add_message`, but generates the event's sentence. `content` describes the payload.
-    pub fn add_message_with_default_text(
+    pub(super) fn add_message_with_default_text(
         &mut self,
         message: &MessageRow,
         tone: Tone,
@@ -166,7 +172,7 @@ impl<'a> Draft<'a> {
 
     /// Adds a client's request with its reply, and returns the index of its event. If the request or its operation already
     /// has an event, returns that one.
-    pub fn add_client_request(&mut self, request: &MessageRow, tone: Tone) -> usize {
+    pub(super) fn add_client_request(&mut self, request: &MessageRow, tone: Tone) -> usize {
         let records = self.records;
         let table = records.table;
         let rows = [Some(records.row_of(request)), request.answer];
@@ -207,12 +213,12 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a sentence to an event.
-    pub fn add_sentence(&mut self, event: usize, sentence: &str) {
+    pub(super) fn add_sentence(&mut self, event: usize, sentence: &str) {
         self.events[event].text += &format!(" {sentence}.");
     }
 
     /// States another time of an event, as in `The reply came at 1.204 s`, unless it reads the same as the event's own.
-    pub fn add_time(&mut self, event: usize, what_happened: &str, at: Duration) {
+    pub(super) fn add_time(&mut self, event: usize, what_happened: &str, at: Duration) {
         let time = format_seconds(at);
         if time != format_seconds(self.events[event].at) {
             self.add_sentence(event, &format!("{what_happened} at {time}"));
@@ -220,7 +226,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the rows of the messages that the events cite. An operation stands for its request.
-    pub fn cited_rows(&self) -> impl Iterator<Item = Row> {
+    pub(super) fn cited_rows(&self) -> impl Iterator<Item = Row> {
         let records = self.records;
         self.events
             .iter()
@@ -228,7 +234,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a message between servers with its body, and the fault that dropped it, if any.
-    pub fn add_quoted_message(&mut self, message: &MessageRow, tone: Tone) {
+    pub(super) fn add_quoted_message(&mut self, message: &MessageRow, tone: Tone) {
         let records = self.records;
         self.add_message_with_default_text(
             message,
@@ -240,23 +246,23 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns a message's body without its IDs. Of a long list or map, it keeps the part about the subject.
-    pub fn quote(&self, message: &MessageRow) -> String {
+    pub(super) fn quote(&self, message: &MessageRow) -> String {
         self.subject.quote_message(self.records.table, message)
     }
 
     /// Returns whether `count` more events fit.
-    pub fn has_room_for(&self, count: usize) -> bool {
+    pub(super) fn has_room_for(&self, count: usize) -> bool {
         self.events.len() + count <= EVENTS_MAX
     }
 
     /// Returns the history index of every operation that has been added.
-    pub fn operation_indices(&self) -> Vec<usize> {
+    pub(super) fn operation_indices(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
     }
 
     /// Adds an operation with a generated label and sentence, and returns the index of its event. If the operation
     /// already has an event, returns that event's index and adds nothing.
-    pub fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
+    pub(super) fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
         let (invocation, completion) = self.records.invocation_and_completion(operation);
         let index = completion.unwrap_or(invocation).index;
         if let Some(event) = self
@@ -272,7 +278,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds an event and a mark for an operation, using the given label and sentence. Returns the event's index.
-    pub fn add_labeled_operation(
+    pub(super) fn add_labeled_operation(
         &mut self,
         operation: &Operation,
         at: Duration,
@@ -300,7 +306,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds an event and a mark for a fault. If it is a kill, `victim` may single out one of its nodes.
-    pub fn add_fault(&mut self, fault: &FaultInterval, victim: Option<&str>) {
+    pub(super) fn add_fault(&mut self, fault: &FaultInterval, victim: Option<&str>) {
         if self
             .events
             .iter()
@@ -321,7 +327,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the faults that hit the nodes of the events, as far as they fit.
-    pub fn add_faults_on_its_nodes(&mut self) {
+    pub(super) fn add_faults_on_its_nodes(&mut self) {
         let places = Vec::from_iter(self.events.iter().map(|event| (&*event.place, event.at)));
         for fault in self.records.faults_that_hit(&places) {
             if self.has_room_for(1) && !matches!(self.picture, Some(Picture::Cycle(_))) {
@@ -331,14 +337,17 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the fault that dropped `message`, and returns that fault. Returns `None` if no fault dropped the message.
-    pub fn add_fault_that_dropped(&mut self, message: &MessageRow) -> Option<&'a FaultInterval> {
+    pub(super) fn add_fault_that_dropped(
+        &mut self,
+        message: &MessageRow,
+    ) -> Option<&'a FaultInterval> {
         let fault = self.records.fault_that_dropped(message)?;
         self.add_fault(fault, Some(self.records.table.ends(message)[1]));
         Some(fault)
     }
 
     /// Records which two events contradict each other.
-    pub fn set_contradiction(&mut self, correct_event: usize, wrong_event: usize) {
+    pub(super) fn set_contradiction(&mut self, correct_event: usize, wrong_event: usize) {
         self.timeline.clash = Some((correct_event, wrong_event));
     }
 
@@ -428,7 +437,7 @@ impl<'a> Draft<'a> {
 
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
     /// `cause` (why).
-    pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Diagnosis {
+    pub(super) fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Diagnosis {
         self.name_serving_nodes();
         let is_small_run = self.records.history.pairs().nth(EVENTS_MAX).is_none();
         if self.picture.is_none() && is_small_run {

@@ -46,7 +46,7 @@ pub(super) struct Experiments<'a> {
 }
 
 impl<'a> Experiments<'a> {
-    pub fn new(records: &'a Records<'_>, replayer: Replayer<'a>) -> Self {
+    pub(super) fn new(records: &'a Records<'_>, replayer: Replayer<'a>) -> Self {
         Experiments {
             records,
             replayer,
@@ -56,7 +56,7 @@ impl<'a> Experiments<'a> {
     }
 
     /// Returns the evidence that `intervention` prevents or reduces the anomaly.
-    pub fn confirm(
+    pub(super) fn confirm(
         &mut self,
         anomaly: &Anomaly<'_>,
         intervention: Intervention,

@@ -20,7 +20,7 @@ pub(super) struct Payload {
 
 impl Records<'_> {
     /// Returns the body of a message to a node, or the value that a message asks a service to store.
-    pub fn payload(&self, message: &MessageRow) -> Payload {
+    pub(super) fn payload(&self, message: &MessageRow) -> Payload {
         let mut data = Json::Object(self.table.data(message));
         if !self.is_to_service(message) {
             return Payload { name: None, data };
@@ -35,7 +35,7 @@ impl Records<'_> {
     }
 
     /// Returns whether the workload's writes replace a key's value.
-    pub fn has_registers(&self) -> bool {
+    pub(super) fn has_registers(&self) -> bool {
         matches!(
             self.workload.data_model(),
             Some(DataModel::Registers | DataModel::TxnRegisters)
@@ -45,7 +45,7 @@ impl Records<'_> {
     /// Counts the occurrences of a client's `value` for `key`. If the client's key holds a list, only the items of a
     /// stored list count, because any other stored number may be an offset or a length. The exception is a service's key
     /// such as `log/7/12`, which holds a single item.
-    pub fn copies(&self, payload: &Payload, [key, value]: [&Value; 2]) -> usize {
+    pub(super) fn copies(&self, payload: &Payload, [key, value]: [&Value; 2]) -> usize {
         let is_one_value = self.has_registers()
             || payload
                 .name
@@ -66,7 +66,7 @@ impl Records<'_> {
     }
 
     /// Returns the parts of a payload that belong to a client's key.
-    pub fn parts(&self, payload: &Payload, key: &Value) -> Vec<Json> {
+    pub(super) fn parts(&self, payload: &Payload, key: &Value) -> Vec<Json> {
         // Some nodes store JSON as a string.
         let decoded: Option<Json> = payload.data.as_str().and_then(|text| text.parse().ok());
         let data = decoded.as_ref().unwrap_or(&payload.data);
@@ -83,7 +83,7 @@ impl Records<'_> {
     }
 
     /// Returns the numbers in a name such as `n1/log/7/12`, without those of nodes. The first is the client's key.
-    pub fn numbers_in<'n>(&self, name: &'n str) -> impl Iterator<Item = &'n str> {
+    pub(super) fn numbers_in<'n>(&self, name: &'n str) -> impl Iterator<Item = &'n str> {
         name.split(|c: char| !c.is_alphanumeric())
             .filter(|word| self.endpoint_index(word).is_none())
             .map(|word| word.trim_matches(char::is_alphabetic))

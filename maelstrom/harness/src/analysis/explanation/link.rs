@@ -21,12 +21,12 @@ use crate::run::workload::Effect;
 
 impl Records<'_> {
     /// Returns whether `message`, which holds `value` for `key`, got that value from `request`.
-    pub fn is_linked(&self, message: Row, request: Row, [key, value]: [&Value; 2]) -> bool {
+    pub(super) fn is_linked(&self, message: Row, request: Row, [key, value]: [&Value; 2]) -> bool {
         self.is_unique(key, value) || self.is_sent_for(message, &[request])
     }
 
     /// Returns whether at most one operation sent `value` for `key`.
-    pub fn is_unique(&self, key: &Value, value: &Value) -> bool {
+    pub(super) fn is_unique(&self, key: &Value, value: &Value) -> bool {
         self.budget.spend(self.history.len())
             && self
                 .history
@@ -39,7 +39,7 @@ impl Records<'_> {
     }
 
     /// Returns whether a node sent `message` while some of `requests` were open, and no other request was.
-    pub fn is_sent_for(&self, message: Row, requests: &[Row]) -> bool {
+    pub(super) fn is_sent_for(&self, message: Row, requests: &[Row]) -> bool {
         requests
             .iter()
             .any(|&request| self.is_open(request, message))
@@ -50,7 +50,7 @@ impl Records<'_> {
 
     /// Returns whether a node based its reply to `request` on the result of `read`, which is one of `accesses`. The node
     /// may meanwhile have handled other reads, and any requests for other keys.
-    pub fn is_read_for(&self, read: &Access, request: Row, accesses: &[Access]) -> bool {
+    pub(super) fn is_read_for(&self, read: &Access, request: Row, accesses: &[Access]) -> bool {
         if self.is_sent_for(read.request, &[request]) {
             return true;
         }
@@ -82,7 +82,7 @@ impl Records<'_> {
     }
 
     /// Returns whether the reply to `request` has a field with the value of `access`.
-    pub fn is_returned(&self, access: &Access, request: Row) -> bool {
+    pub(super) fn is_returned(&self, access: &Access, request: Row) -> bool {
         self.answer(&self.table.rows[request]).is_some_and(|reply| {
             let fields = self.table.data(reply);
             fields.values().any(|value| *value == access.value)
@@ -90,7 +90,7 @@ impl Records<'_> {
     }
 
     /// Returns whether a request changes no data.
-    pub fn only_reads(&self, request: Row) -> bool {
+    pub(super) fn only_reads(&self, request: Row) -> bool {
         let request = &self.table.rows[request];
         let effects = request
             .operation
@@ -101,12 +101,12 @@ impl Records<'_> {
     }
 
     /// Returns whether a node sent `message`, which is about `key`, while `request` was its only open one with that key.
-    pub fn is_sent_for_key(&self, message: Row, request: Row, key: &Value) -> bool {
+    pub(super) fn is_sent_for_key(&self, message: Row, request: Row, key: &Value) -> bool {
         self.open_requests_with_key(message, key).eq([request])
     }
 
     /// Returns the client's request for which a node sent `message`, if no other request with `key` was open.
-    pub fn request_behind(&self, message: Row, key: &Value) -> Option<Row> {
+    pub(super) fn request_behind(&self, message: Row, key: &Value) -> Option<Row> {
         let mut open = self.open_requests_with_key(message, key);
         let request = open.next()?;
         if !self.is_from_client(&self.table.rows[request]) || open.next().is_some() {
@@ -122,7 +122,7 @@ impl Records<'_> {
     }
 
     /// Returns whether a node sent `message`, which repeats `request`, while no equal request was open.
-    pub fn is_copy_of(&self, message: Row, request: Row) -> bool {
+    pub(super) fn is_copy_of(&self, message: Row, request: Row) -> bool {
         let content = |row: Row| {
             let message = &self.table.rows[row];
             (message.kind, self.table.data(message))
@@ -134,13 +134,13 @@ impl Records<'_> {
 
     /// Returns whether a node sent two messages for different requests: some were open at the first, and none of those
     /// was still open at the second.
-    pub fn are_unrelated(&self, [first, second]: [Row; 2]) -> bool {
+    pub(super) fn are_unrelated(&self, [first, second]: [Row; 2]) -> bool {
         let mut open = self.open_requests(first).peekable();
         open.peek().is_some() && open.all(|request| !self.is_open(request, second))
     }
 
     /// Returns the requests that were open when a node sent `message`.
-    pub fn open_requests(&self, message: Row) -> impl Iterator<Item = Row> {
+    pub(super) fn open_requests(&self, message: Row) -> impl Iterator<Item = Row> {
         let closing_rows = self.closing_rows.get_or_init(|| {
             let running_maximum = |latest: &mut Row, request| {
                 *latest = self.closing_row(request).max(*latest);
@@ -155,7 +155,7 @@ impl Records<'_> {
     }
 
     /// Returns whether the sender of `message` had received `request`, and had not answered it yet.
-    pub fn is_open(&self, request: Row, message: Row) -> bool {
+    pub(super) fn is_open(&self, request: Row, message: Row) -> bool {
         let asked = &self.table.rows[request];
         let sent = &self.table.rows[message];
         asked.dest == sent.src

@@ -50,7 +50,7 @@ pub(super) struct Loss<'a> {
 
 impl<'a> Loss<'a> {
     /// Returns `None` unless both requests succeeded, and the read ended after the write began.
-    pub fn new(
+    pub(super) fn new(
         records: &'a Records<'a>,
         [write, read]: [Row; 2],
         key: Option<&'a Value>,
@@ -68,7 +68,7 @@ impl<'a> Loss<'a> {
     }
 
     /// Adds the two requests to a copy of `draft`, and what happened to the value in between.
-    pub fn follow<'d>(&self, draft: &Draft<'d>) -> Option<Attribution<'d>> {
+    pub(super) fn follow<'d>(&self, draft: &Draft<'d>) -> Option<Attribution<'d>> {
         let records = self.records;
         let rows = &records.table.rows;
         let mut draft = if draft.has_room_for(ADDED_EVENTS_MAX) {

@@ -178,7 +178,7 @@ impl Explanation {
 
     /// Builds an explanation that lists the run's first few operations and faults. This is for runs in which the
     /// workload's checker found no anomaly.
-    pub fn of_operations(
+    pub(crate) fn of_operations(
         workload: Decoder<'_>,
         results: &Results,
         history: &History,
@@ -247,7 +247,7 @@ fn with_stopped_replication<'a>(
 /// Describes how each of `values` (set elements or broadcast values) traveled through the cluster. Returns one line per
 /// value. The line says how the value spread, and why some nodes never received it. Omits values that reached every
 /// node, and values that cannot be traced in the messages.
-pub fn paths(
+pub(super) fn paths(
     workload: Decoder<'_>,
     history: &History,
     table: &MessageTable,

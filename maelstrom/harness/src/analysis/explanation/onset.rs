@@ -51,14 +51,14 @@ impl<'a> Records<'a> {
     }
 
     /// Returns whether a message arrived long enough before the end of the record for its receiver to react.
-    pub fn is_overdue(&self, message: &MessageRow) -> bool {
+    pub(super) fn is_overdue(&self, message: &MessageRow) -> bool {
         message
             .received_us
             .is_some_and(|at| to_history_time(at) + DELAY_MAX <= self.history.end())
     }
 
     /// Returns whether a fault was active at about the time at which a request arrived.
-    pub fn is_near_fault(&self, request: &MessageRow) -> bool {
+    pub(super) fn is_near_fault(&self, request: &MessageRow) -> bool {
         let at = to_history_time(request.received_us.unwrap_or(request.sent_us));
         let from = at.saturating_sub(FAULT_MARGIN);
         let to = at + FAULT_MARGIN;
@@ -66,7 +66,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the reply to a client's request, unless the client had stopped waiting for it.
-    pub fn timely_answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
+    pub(super) fn timely_answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
         let reply = self.answer(request)?;
         let is_late = request
             .operation
@@ -76,7 +76,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns what became of a client's request.
-    pub fn service(&self, request: &MessageRow) -> Service {
+    pub(super) fn service(&self, request: &MessageRow) -> Service {
         let Some(reply) = self.timely_answer(request) else {
             return if self.is_overdue(request) {
                 Service::Failed
@@ -106,14 +106,18 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the run's first request that failed although no fault excuses that.
-    pub fn first_failure(&self) -> Option<&'a MessageRow> {
+    pub(super) fn first_failure(&self) -> Option<&'a MessageRow> {
         self.client_requests()
             .find(|row| self.service(row) == Service::Failed && !self.is_near_fault(row))
     }
 
     /// Returns the first of the consecutive requests of one type that `nodes` refused or failed, in
     /// the series that ends with `failure`.
-    pub fn start_of_series(&self, failure: &'a MessageRow, nodes: &[usize]) -> &'a MessageRow {
+    pub(super) fn start_of_series(
+        &self,
+        failure: &'a MessageRow,
+        nodes: &[usize],
+    ) -> &'a MessageRow {
         self.client_requests()
             .rev()
             .filter(|row| row.id < failure.id)
@@ -125,7 +129,7 @@ impl<'a> Records<'a> {
 
     /// Returns the request to show for a failure that has no explanation. That is the request which
     /// a warning or a checker cites, or else the first of those with the worst outcome.
-    pub fn failing_request(&self, warnings: &[Warning]) -> Option<Row> {
+    pub(super) fn failing_request(&self, warnings: &[Warning]) -> Option<Row> {
         let results = self.results;
         let cited =
             cited_operation(warnings).or_else(|| first_operation_in(&results.main_reason()?));
@@ -202,7 +206,7 @@ fn first_operation_in(text: &str) -> Option<usize> {
 
 impl Draft<'_> {
     /// Adds the run's [first failure](Records::first_failure), unless it comes after all events.
-    pub fn start_at_first_failure(&mut self) {
+    pub(super) fn start_at_first_failure(&mut self) {
         if let Some(request) = self.records.first_failure()
             && self
                 .events

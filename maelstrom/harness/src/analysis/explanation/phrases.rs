@@ -34,7 +34,7 @@ pub(super) struct KeyAccess<'a> {
 
 impl<'a> KeyAccess<'a> {
     /// Returns the operation's effect on `key`, or `None` if no read or write of that key is known.
-    pub fn from_operation(
+    pub(super) fn from_operation(
         records: &Records<'a>,
         operation: &Operation,
         key: &Value,

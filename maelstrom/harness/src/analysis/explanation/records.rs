@@ -62,7 +62,7 @@ pub(super) struct SetRead<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub fn new(
+    pub(super) fn new(
         workload: Decoder<'a>,
         results: &'a Results,
         history: &'a History,
@@ -84,19 +84,19 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the history entry at `index`, which must exist.
-    pub fn operation(&self, index: usize) -> &'a Operation {
+    pub(super) fn operation(&self, index: usize) -> &'a Operation {
         self.history
             .get(index)
             .expect("the index refers to an entry of the history")
     }
 
     /// Returns the completions of the operations that succeeded.
-    pub fn successes(&self) -> impl DoubleEndedIterator<Item = &'a Operation> + use<'a> {
+    pub(super) fn successes(&self) -> impl DoubleEndedIterator<Item = &'a Operation> + use<'a> {
         self.history.clients().filter(|op| op.kind == Kind::Ok)
     }
 
     /// Returns the index of `name` in the message table's list of endpoints.
-    pub fn endpoint_index(&self, name: &str) -> Option<usize> {
+    pub(super) fn endpoint_index(&self, name: &str) -> Option<usize> {
         self.table
             .endpoints
             .iter()
@@ -104,14 +104,19 @@ impl<'a> Records<'a> {
     }
 
     /// Finds the first kill of `node` between the times `from` and `to`. A later one finds its memory already erased.
-    pub fn first_kill(&self, node: &str, from: Duration, to: Duration) -> Option<&FaultInterval> {
+    pub(super) fn first_kill(
+        &self,
+        node: &str,
+        from: Duration,
+        to: Duration,
+    ) -> Option<&FaultInterval> {
         self.faults.iter().find(|fault| {
             fault.name == "kill" && (from..=to).contains(&fault.from) && fault.affects(node)
         })
     }
 
     /// Returns whether `effect` has the key and the value of the first write of `operation`.
-    pub fn shows_write(&self, effect: &Effect<'_>, operation: &Operation) -> bool {
+    pub(super) fn shows_write(&self, effect: &Effect<'_>, operation: &Operation) -> bool {
         let (Some(model), Some(write)) = (
             self.workload.data_model(),
             self.workload.writes(operation).next(),
@@ -124,7 +129,7 @@ impl<'a> Records<'a> {
 
     /// Returns the invocations of the reads that returned `write` before the time `until`, latest first. A sum does not
     /// show which additions it has, so a counter has none.
-    pub fn sightings(
+    pub(super) fn sightings(
         &self,
         write: &Operation,
         until: Duration,
@@ -145,7 +150,7 @@ impl<'a> Records<'a> {
     /// Returns up to `FAULTS_MAX` faults that hit the nodes of some events, each given by its node
     /// and time. Kills come first, and then the faults that are nearest in time. A kill counts even
     /// before the first event, because what it erased stays lost.
-    pub fn faults_that_hit(&self, events: &[(&str, Duration)]) -> Vec<&FaultInterval> {
+    pub(super) fn faults_that_hit(&self, events: &[(&str, Duration)]) -> Vec<&FaultInterval> {
         let times = || events.iter().map(|(_, at)| *at);
         let Some((first, last)) = times().min().zip(times().max()) else {
             return Vec::new();
@@ -172,24 +177,24 @@ impl<'a> Records<'a> {
         faults
     }
 
-    pub fn is_from_client(&self, message: &MessageRow) -> bool {
+    pub(super) fn is_from_client(&self, message: &MessageRow) -> bool {
         let [sender, _] = self.table.ends(message);
         role(sender) == EndpointRole::Client
     }
 
-    pub fn is_to_node(&self, message: &MessageRow) -> bool {
+    pub(super) fn is_to_node(&self, message: &MessageRow) -> bool {
         let [_, receiver] = self.table.ends(message);
         role(receiver) == EndpointRole::Node
     }
 
-    pub fn is_to_service(&self, message: &MessageRow) -> bool {
+    pub(super) fn is_to_service(&self, message: &MessageRow) -> bool {
         let [_, receiver] = self.table.ends(message);
         role(receiver) == EndpointRole::Service
     }
 
     /// Returns whether the recovery check sent a request. That check sends each request from a new
     /// client, whose `msg_id`s start at 1.
-    pub fn is_from_new_client(&self, message: &MessageRow) -> bool {
+    pub(super) fn is_from_new_client(&self, message: &MessageRow) -> bool {
         self.is_from_client(message)
             && message.operation.is_none()
             && message.msg_id == Some(1)
@@ -198,7 +203,7 @@ impl<'a> Records<'a> {
     }
 
     /// Names the sender of a message.
-    pub fn sender(&self, message: &MessageRow) -> String {
+    pub(super) fn sender(&self, message: &MessageRow) -> String {
         let [name, _] = self.table.ends(message);
         if self.is_from_new_client(message) {
             format!("the new client {name}")
@@ -208,7 +213,7 @@ impl<'a> Records<'a> {
     }
 
     /// Learns which message fields carry the clients' values, and traces `values` through them.
-    pub fn trace(&self, kind: ValueKind, values: &[String]) -> Option<ValueFields<'a>> {
+    pub(super) fn trace(&self, kind: ValueKind, values: &[String]) -> Option<ValueFields<'a>> {
         // One pass finds the fields, and another tests them.
         if !self.budget.spend(2 * self.budget.pass) {
             return None;
@@ -218,22 +223,22 @@ impl<'a> Records<'a> {
 
     /// Returns whether the messages are linked to operations. Those of a journal are not. A journal may also end early,
     /// which would look like silence.
-    pub fn has_linked_messages(&self) -> bool {
+    pub(super) fn has_linked_messages(&self) -> bool {
         self.table.rows.iter().any(|row| row.operation.is_some())
     }
 
-    pub fn answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
+    pub(super) fn answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
         self.table.rows.get(request.answer?)
     }
 
     /// Returns whether a request was answered with an error.
-    pub fn is_refused(&self, request: &MessageRow) -> bool {
+    pub(super) fn is_refused(&self, request: &MessageRow) -> bool {
         self.answer(request)
             .is_some_and(|reply| self.kind(reply) == "error")
     }
 
     /// Returns a message's type, for use in a sentence.
-    pub fn kind(&self, row: &MessageRow) -> &'a str {
+    pub(super) fn kind(&self, row: &MessageRow) -> &'a str {
         match &*self.table.kinds[row.kind] {
             "" => "message",
             kind => kind,
@@ -241,13 +246,13 @@ impl<'a> Records<'a> {
     }
 
     /// Returns a message's body without its IDs, for a sentence that is not about one key or value.
-    pub fn quote(&self, row: &MessageRow) -> String {
+    pub(super) fn quote(&self, row: &MessageRow) -> String {
         Subject::default().quote_message(self.table, row)
     }
 
     /// Returns the most recent successful reads in a set workload, latest first. Each `SetRead` says whether the read
     /// returned `element`.
-    pub fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
+    pub(super) fn recent_set_reads(&self, element: &Value) -> Vec<SetRead<'a>> {
         let reads = self.successes().rev().filter(|op| op.f == "read");
         let set_reads = reads.take(RECENT_READS_MAX).map(|read| SetRead {
             read,
@@ -258,7 +263,7 @@ impl<'a> Records<'a> {
     }
 
     /// Capitalizes a sentence, unless it begins with the name of a node or service.
-    pub fn capitalized(&self, text: &str) -> String {
+    pub(super) fn capitalized(&self, text: &str) -> String {
         let first_word = text.split([' ', ',']).next().unwrap_or_default();
         let node_field_matches =
             |op: &Operation| op.value.get("node").and_then(Value::as_str) == Some(first_word);
@@ -279,13 +284,13 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the operations with these indices.
-    pub fn operations(&self, indices: &[usize]) -> Vec<&'a Operation> {
+    pub(super) fn operations(&self, indices: &[usize]) -> Vec<&'a Operation> {
         let operations = indices.iter().filter_map(|&index| self.history.get(index));
         operations.collect()
     }
 
     /// Returns the invocation and the completion of an operation, given either one.
-    pub fn invocation_and_completion(
+    pub(super) fn invocation_and_completion(
         &self,
         operation: &Operation,
     ) -> (&'a Operation, Option<&'a Operation>) {
@@ -300,20 +305,20 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the operation's completion, or `None` if the operation did not succeed.
-    pub fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
+    pub(super) fn ok_completion(&self, operation: &Operation) -> Option<&'a Operation> {
         let (_, completion) = self.invocation_and_completion(operation);
         completion.filter(|completion| completion.kind == Kind::Ok)
     }
 
     /// Returns the name of the node that an operation was sent to, or the client's name if that node is unknown.
-    pub fn node(&self, operation: &Operation) -> String {
+    pub(super) fn node(&self, operation: &Operation) -> String {
         let node = self.known_node(operation);
         node.unwrap_or_else(|| self.client(operation))
     }
 
     /// Returns the node that an operation was sent to, or `None` if that node is unknown. Looks first at the messages,
     /// then at the `node` field of the operation's value, and finally at the assignment of clients to nodes.
-    pub fn known_node(&self, operation: &Operation) -> Option<String> {
+    pub(super) fn known_node(&self, operation: &Operation) -> Option<String> {
         let from_messages = self.client_and_node(operation).map(|[_, node]| node);
         let from_value = operation.value.get("node").and_then(Value::as_str);
         let from_assignment = match operation.process {
@@ -327,7 +332,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the node whose reply an operation got. That is the node which was asked, unless it passed the request on.
-    pub fn serving_node(&self, operation: &Operation) -> String {
+    pub(super) fn serving_node(&self, operation: &Operation) -> String {
         let Some(request) = self.request_row(operation).map(|row| &self.table.rows[row]) else {
             return self.node(operation);
         };
@@ -352,7 +357,7 @@ impl<'a> Records<'a> {
 
     /// Returns the name of an operation's client, such as `client c13`. If no request was recorded, the name uses the
     /// process number instead, as in `client 3`.
-    pub fn client(&self, operation: &Operation) -> String {
+    pub(super) fn client(&self, operation: &Operation) -> String {
         match self.client_and_node(operation) {
             Some([name, _]) => format!("client {name}"),
             None => format!("client {}", operation.process),
@@ -361,7 +366,7 @@ impl<'a> Records<'a> {
 
     /// Describes a client's action, as in `client c3 read 5 from n1`. In this example, `action` is `"read 5"` and
     /// `preposition` is `" from "`. If the node is unknown, the description ends after `action`.
-    pub fn describe_action(
+    pub(super) fn describe_action(
         &self,
         operation: &Operation,
         action: &str,
@@ -374,7 +379,7 @@ impl<'a> Records<'a> {
 
     /// Returns `preposition` followed by the node of an operation, or an empty string if the node is unknown.
     /// `preposition` must include the spaces around it.
-    pub fn node_phrase(&self, operation: &Operation, preposition: &str) -> String {
+    pub(super) fn node_phrase(&self, operation: &Operation, preposition: &str) -> String {
         let node = self.known_node(operation);
         node.map_or_else(String::new, |node| format!("{preposition}{node}"))
     }
@@ -382,7 +387,7 @@ impl<'a> Records<'a> {
     /// Returns the subject and verb of a sentence about `operations`. The result normally consists of the nodes that
     /// served them and `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, it consists of the clients and
     /// `client_verb`, as in `client 3 found`.
-    pub fn subject_and_verb(
+    pub(super) fn subject_and_verb(
         &self,
         operations: &[&Operation],
         [node_verb, client_verb]: [&str; 2],
@@ -406,20 +411,20 @@ impl<'a> Records<'a> {
     }
 
     /// Returns whether the nodes of all these operations are known.
-    pub fn are_nodes_known(&self, operations: &[&Operation]) -> bool {
+    pub(super) fn are_nodes_known(&self, operations: &[&Operation]) -> bool {
         operations
             .iter()
             .all(|operation| self.known_node(operation).is_some())
     }
 
     /// Returns the reads and writes that nodes sent to the services, grouped by service and key.
-    pub fn accesses(&self) -> &[Vec<Access>] {
+    pub(super) fn accesses(&self) -> &[Vec<Access>] {
         self.accesses
             .get_or_init(|| access::group_by_key(self.table, &self.budget))
     }
 
     /// Returns the row of the first request that the client sent for `operation`.
-    pub fn request_row(&self, operation: &Operation) -> Option<usize> {
+    pub(super) fn request_row(&self, operation: &Operation) -> Option<usize> {
         let request_rows = self.request_rows.get_or_init(|| {
             // Iterate in reverse, so that an operation's earliest row is inserted last and replaces its other rows.
             let rows = self.table.rows.iter().enumerate().rev();
@@ -431,14 +436,14 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the row of a message of this run.
-    pub fn row_of(&self, message: &MessageRow) -> Row {
+    pub(super) fn row_of(&self, message: &MessageRow) -> Row {
         self.table.rows.partition_point(|row| row.id < message.id)
     }
 
     /// Returns the row of the message that `record` refers to. If `record` is an operation, returns the row of the
     /// operation's request. If it is a fault, returns `None`. Callers use the row as a tiebreaker when they sort
     /// simultaneous events.
-    pub fn message_row(&self, record: Record) -> Option<usize> {
+    pub(super) fn message_row(&self, record: Record) -> Option<usize> {
         match record {
             Record::Operation(index) => self.request_row(self.history.get(index)?),
             Record::Message(id) => self.table.rows.binary_search_by_key(&id, |row| row.id).ok(),
@@ -448,7 +453,7 @@ impl<'a> Records<'a> {
 
     /// Returns the fault that dropped a message. The message's `fate` records why it was dropped, and thus determines
     /// the kind of fault. The fault must have been active while the message was in flight.
-    pub fn fault_that_dropped(&self, message: &MessageRow) -> Option<&FaultInterval> {
+    pub(super) fn fault_that_dropped(&self, message: &MessageRow) -> Option<&FaultInterval> {
         let kind = match message.fate? {
             Fate::Partitioned => "partition",
             Fate::Lost => "loss",

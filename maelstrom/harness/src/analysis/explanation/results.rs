@@ -257,11 +257,10 @@ impl Results {
     }
 
     /// Annotates the explanation's diagram with the states that the nodes reported. `states` must be sorted by time.
-    #[doc(hidden)]
-    pub fn show_states(&mut self, states: &StateLog) {
+    pub(crate) fn show_states(&mut self, states: &StateLog) {
         self.diagnosis = self
             .diagnosis
             .take()
-            .map(|explanation| explanation.with_state_log(states));
+            .map(|explanation| explanation.with_states(states));
     }
 }

@@ -27,7 +27,7 @@ pub struct Spread<'a> {
     /// The value's first arrival at each node or service, keyed by endpoint index.
     pub received: BTreeMap<usize, Receipt>,
     /// The rows of the undelivered messages, in send order.
-    pub missing: Vec<usize>,
+    missing: Vec<usize>,
 }
 
 impl<'a> ValueFields<'a> {
@@ -95,7 +95,7 @@ impl<'a> Spread<'a> {
 
     /// Describes in one line which nodes the value reached, and why it did not reach the others. Returns `None` if the
     /// value reached every node.
-    pub fn describe(&self, value: &str) -> Option<String> {
+    pub(super) fn describe(&self, value: &str) -> Option<String> {
         let table = self.table;
         let is_unreached = |endpoint: &usize| {
             let is_node = role(&table.endpoints[*endpoint]) == EndpointRole::Node;
@@ -142,7 +142,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Returns a clause that explains why the value did not reach `node`.
-    pub fn describe_failed_attempts(&self, node: usize) -> String {
+    pub(super) fn describe_failed_attempts(&self, node: usize) -> String {
         describe_undelivered(self.table, &self.undelivered_to(node))
     }
 }

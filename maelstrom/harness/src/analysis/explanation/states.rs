@@ -10,18 +10,14 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Explanation, Picture, Shape, Timeline};
-use crate::cluster::trace::{LEADER_ROLES, NodeState, StateLog};
+use crate::cluster::trace::{LEADER_ROLES, StateLog};
 
 impl Explanation {
     /// Annotates the picture with the nodes' reported states. `states` must be sorted by time.
     ///
     /// If a client read a set and a value was missing, the annotation shows whether the responding node had that value.
     /// For a linearizability violation, the annotations show which node was the leader.
-    pub fn with_states(self, states: &[NodeState]) -> Explanation {
-        self.with_state_log(&StateLog::of(states))
-    }
-
-    pub(crate) fn with_state_log(mut self, states: &StateLog) -> Explanation {
+    pub(crate) fn with_states(mut self, states: &StateLog) -> Explanation {
         if let Picture::Timeline(timeline) = &mut self.picture {
             // `value` is the element that is missing from a set, if any. `clash` holds the indices of two events that
             // contradict each other: first the correct event, then the wrong event.
@@ -121,6 +117,7 @@ fn describe_role(reported_state: &Json) -> Option<String> {
 mod tests {
     use super::*;
     use crate::analysis::explanation::tests::{LOST_VALUE_HISTORY, explain_run};
+    use crate::cluster::trace::NodeState;
     use crate::run::workload::{Broadcast, LinKv};
 
     /// Adds `states` to the explanation, and returns the resulting annotations, each prefixed with a node name. Each
@@ -131,7 +128,7 @@ mod tests {
             node: node.to_owned(),
             state: state.to_owned(),
         });
-        let explanation = explanation.with_states(&states.collect::<Vec<_>>());
+        let explanation = explanation.with_states(&StateLog::of(&states.collect::<Vec<_>>()));
         let Picture::Timeline(timeline) = explanation.picture else {
             panic!("expected the picture to be a timeline");
         };

@@ -37,7 +37,7 @@ pub(super) struct Race<'a> {
 }
 
 impl<'a> Story<'a> {
-    pub fn new(accesses: &'a [Access], stored: &'a Access) -> Story<'a> {
+    pub(super) fn new(accesses: &'a [Access], stored: &'a Access) -> Story<'a> {
         Story {
             accesses,
             stored,
@@ -47,7 +47,7 @@ impl<'a> Story<'a> {
     }
 
     /// Returns a story for each two consecutive writes to any key, together with the second write.
-    pub fn of_overwrites(
+    pub(super) fn of_overwrites(
         records: &'a Records<'_>,
     ) -> impl Iterator<Item = (Story<'a>, &'a Access)> {
         records.accesses().iter().flat_map(|accesses| {
@@ -63,7 +63,7 @@ impl<'a> Story<'a> {
     }
 
     /// Returns the last access that a node completed before it sent `write`, if that access is a read.
-    pub fn read_before(&self, records: &Records<'_>, write: &Access) -> Option<&'a Access> {
+    pub(super) fn read_before(&self, records: &Records<'_>, write: &Access) -> Option<&'a Access> {
         let rows = &records.table.rows;
         let sent_us = rows[write.request].sent_us;
         let end = self
@@ -85,7 +85,7 @@ impl<'a> Story<'a> {
 
     /// Returns the race if the overwrite is a plain write that followed a read without the stored
     /// value.
-    pub fn race(&self, records: &Records<'_>) -> Option<Race<'a>> {
+    pub(super) fn race(&self, records: &Records<'_>) -> Option<Race<'a>> {
         let write = self
             .overwrite
             .filter(|access| records.kind(&records.table.rows[access.request]) == "write")?;
@@ -107,7 +107,7 @@ impl<'a> Story<'a> {
     }
 
     /// Returns a copy of `draft` with the story's events.
-    pub fn events<'d>(&self, draft: &Draft<'d>) -> Draft<'d> {
+    pub(super) fn events<'d>(&self, draft: &Draft<'d>) -> Draft<'d> {
         let mut draft = draft.clone();
         let race = self.linked_race(draft.records);
         for (access, tone) in [
@@ -127,7 +127,7 @@ impl<'a> Story<'a> {
     }
 
     /// Adds the events, and blames the overwrite. Without one, blames the read, which must be stale.
-    pub fn tell<'d>(&self, draft: &Draft<'d>) -> Attribution<'d> {
+    pub(super) fn tell<'d>(&self, draft: &Draft<'d>) -> Attribution<'d> {
         let records = draft.records;
         let draft = self.events(draft);
         let Some(culprit) = self.overwrite.or(self.read) else {

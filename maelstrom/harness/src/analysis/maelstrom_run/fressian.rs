@@ -27,7 +27,7 @@ const STRING_CHUNK: u8 = 0xe2;
 
 /// The error for input that ends before a value is complete.
 #[derive(Debug)]
-pub struct Truncated;
+pub(super) struct Truncated;
 
 impl std::fmt::Display for Truncated {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -39,7 +39,7 @@ impl std::error::Error for Truncated {}
 
 /// Reads a sequence of Fressian values as JSON. A Clojure keyword becomes a string, and a struct becomes the list of
 /// its fields.
-pub struct Reader<'a> {
+pub(super) struct Reader<'a> {
     input: &'a [u8],
     /// The cached values, as JSON text. The input can repeat a cached value by giving its index.
     cache: Vec<String>,
@@ -52,7 +52,7 @@ pub struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Creates a reader for `input`.
-    pub fn new(input: &'a [u8]) -> Reader<'a> {
+    pub(super) fn new(input: &'a [u8]) -> Reader<'a> {
         Reader {
             input,
             cache: Vec::new(),
@@ -63,7 +63,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns whether all of the input has been read.
-    pub fn is_at_end(&self) -> bool {
+    pub(super) fn is_at_end(&self) -> bool {
         self.input.is_empty()
     }
 
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
     ///
     /// Returns [`Truncated`] if the input ends before the value does. Returns another error if the input is not
     /// Fressian or holds data that JSON cannot represent.
-    pub fn read_value(&mut self) -> Result<Json> {
+    pub(super) fn read_value(&mut self) -> Result<Json> {
         if self.depth == MAX_DEPTH {
             bail!("values are nested more than {MAX_DEPTH} deep");
         }

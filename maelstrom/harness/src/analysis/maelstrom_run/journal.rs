@@ -76,7 +76,7 @@ impl Journal {
     ///
     /// Returns an error that names the file if one cannot be read or is damaged. A file that ends early is not an error,
     /// but leaves a [gap](Journal::gap).
-    pub fn read(directory: &Path) -> Result<Journal> {
+    pub(super) fn read(directory: &Path) -> Result<Journal> {
         let describe = |path: &Path| format!("Maelstrom's journal {}", path.display());
         let mut files = Vec::new();
         for entry in fs::read_dir(directory).with_context(|| describe(directory))? {
@@ -128,7 +128,7 @@ impl Journal {
     }
 
     /// Returns the events of all threads, ordered by time.
-    pub fn timeline(&self) -> Vec<&Event> {
+    pub(super) fn timeline(&self) -> Vec<&Event> {
         let mut events = Vec::from_iter(self.events());
         events.sort_by_key(|event| (event.at_ns, event.id));
         events
@@ -136,7 +136,7 @@ impl Journal {
 
     /// Says what is missing, if the journal is incomplete. `counted_events` is the number of events according to
     /// Maelstrom's results.
-    pub fn gap(&self, counted_events: Option<u64>) -> Option<String> {
+    pub(super) fn gap(&self, counted_events: Option<u64>) -> Option<String> {
         let count = self.events().count() as u64;
         let detail = match counted_events {
             Some(expected) if count >= expected => return None,
@@ -209,7 +209,7 @@ impl Thread {
 impl Journal {
     /// Creates a journal of clients. Each thread is a list of messages with their times in milliseconds, in the form
     /// `TIME SRC DEST BODY`. A client sends or receives each one, and its ID is its time.
-    pub fn of_clients(threads: &[&[&str]]) -> Journal {
+    pub(super) fn of_clients(threads: &[&[&str]]) -> Journal {
         let event = |line: &&str| {
             let [at_ms, src, dest, body] = Vec::from_iter(line.splitn(4, ' '))[..] else {
                 panic!("{line}");

@@ -61,7 +61,7 @@ struct Candidate {
 
 impl Links {
     /// Finds the links. For a given concurrency, this takes time linear in the length of the run.
-    pub fn find(
+    pub(super) fn find(
         journal: &Journal,
         history: &History,
         workload: &dyn Workload,

@@ -30,7 +30,7 @@ pub(super) struct Replay<'a> {
 impl Replay<'_> {
     /// Returns the warnings. Those about something that never happened need `has_all_output`, which means that the
     /// journal has everything that the nodes wrote, and that all nodes lived to the end.
-    pub fn warnings(&self, has_all_output: bool) -> Vec<Warning> {
+    pub(super) fn warnings(&self, has_all_output: bool) -> Vec<Warning> {
         let now = Cell::new(Duration::ZERO);
         let mut host = Clock(&now);
         let mut runner = Runner::new(self.config(), &mut host);

@@ -32,7 +32,7 @@ const WORD_BITS: usize = u64::BITS as usize;
 
 impl Threads {
     /// Creates `count` free threads. Thread *i* starts with process number *i*.
-    pub fn new(count: usize) -> Threads {
+    pub(crate) fn new(count: usize) -> Threads {
         let mut free = vec![0; count.div_ceil(WORD_BITS)];
         for thread in 0..count {
             free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
@@ -135,7 +135,7 @@ impl Threads {
 
     /// Records that an operation was assigned to `thread`, and advances the cursor. `thread` is `None` if the operation
     /// was assigned to the nemesis.
-    pub fn dispatch(&mut self, thread: Option<usize>) {
+    pub(crate) fn dispatch(&mut self, thread: Option<usize>) {
         if let Some(thread) = thread {
             assert!(
                 self.is_free(thread),
@@ -149,7 +149,7 @@ impl Threads {
 
     /// Marks a thread as free after its operation has completed. `crashed` is true if the operation's outcome is
     /// unknown (an `info` completion). The thread then gets a new process number.
-    pub fn release(&mut self, thread: usize, crashed: bool) {
+    pub(crate) fn release(&mut self, thread: usize, crashed: bool) {
         assert!(!self.is_free(thread), "thread {thread} was not busy");
         self.free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
         self.free_count += 1;

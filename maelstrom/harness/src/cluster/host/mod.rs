@@ -101,11 +101,11 @@ impl std::error::Error for Interrupted {}
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecentOutput {
     /// The last complete lines of stdout, oldest first.
-    pub stdout: Vec<String>,
+    pub(crate) stdout: Vec<String>,
     /// The unfinished last line of stdout, which is the text after the last line break.
-    pub unfinished: String,
+    pub(crate) unfinished: String,
     /// The last lines of stderr, oldest first.
-    pub stderr: Vec<String>,
+    pub(crate) stderr: Vec<String>,
 }
 
 /// A line that a node wrote to stderr.

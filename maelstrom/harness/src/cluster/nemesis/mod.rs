@@ -24,11 +24,13 @@ use std::time::Duration;
 use rand::RngExt;
 
 pub use adversary::Adversary;
+#[doc(hidden)]
+pub use adversary::Moves;
 pub(crate) use adversary::{
     Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request, is_file_crash, numbers_in,
 };
 #[doc(hidden)]
-pub use adversary::{Moves, count_aimed_crashes, describe_file_crashes};
+pub use adversary::{count_aimed_crashes, describe_file_crashes};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
 pub(crate) use partition::{Blocked, end_partition};
@@ -295,7 +297,7 @@ impl Nemesis {
 
     /// Makes the nemesis skip some faults. Each time a fault is due to start, that start gets the next index, counting
     /// from 0 across all schedules. The start happens only if its index is in `kept_starts`.
-    pub fn keep(self, kept_starts: Kept) -> Nemesis {
+    pub(crate) fn keep(self, kept_starts: Kept) -> Nemesis {
         Nemesis {
             kept_starts,
             ..self
@@ -303,18 +305,18 @@ impl Nemesis {
     }
 
     /// Returns how many times the nemesis has started a fault so far. Skipped starts count too.
-    pub fn start_count(&self) -> u64 {
+    pub(crate) fn start_count(&self) -> u64 {
         self.start_count
     }
 
     /// Returns whether every scheduled fault has stopped and will not start again.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         let is_finished = |schedule: &Schedule| !schedule.is_active && schedule.next_at.is_none();
         self.schedules.iter().all(is_finished)
     }
 
     /// Returns the next time at which a fault starts or stops, measured from the start of the history.
-    pub fn next_at(&self) -> Option<Duration> {
+    pub(crate) fn next_at(&self) -> Option<Duration> {
         self.schedules
             .iter()
             .filter_map(|schedule| schedule.next_at)
@@ -323,7 +325,7 @@ impl Nemesis {
 
     /// Performs the earliest scheduled start or stop, if its time is `now` or earlier. Returns `None` if nothing is due
     /// or if the fault is skipped.
-    pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Option<FaultRecord> {
+    pub(crate) fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Option<FaultRecord> {
         let is_due = |schedule: &&mut Schedule| schedule.next_at.is_some_and(|at| at <= now);
         let due_schedules = self.schedules.iter_mut().filter(is_due);
         let schedule = due_schedules.min_by_key(|schedule| schedule.next_at)?;
@@ -365,7 +367,7 @@ impl Nemesis {
     }
 
     /// Stops every fault and cancels all schedules.
-    pub fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+    pub(crate) fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         let mut records = self.manual_faults.end_all(cx);
         for schedule in &mut self.schedules {
             schedule.is_active = false;

@@ -32,7 +32,7 @@ pub enum PartitionKind {
 
 impl PartitionKind {
     /// The four kinds that Maelstrom supports. ("Upstream" means Maelstrom, on which this crate is modeled.)
-    pub const UPSTREAM: [PartitionKind; 4] = [
+    const UPSTREAM: [PartitionKind; 4] = [
         PartitionKind::One,
         PartitionKind::MinorityThird,
         PartitionKind::Majority,

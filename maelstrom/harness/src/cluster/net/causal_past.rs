@@ -29,14 +29,14 @@ pub(crate) struct Request {
 impl Request {
     /// Returns the index of the clock entry that tracks this request. If two requests share an entry, a clock that
     /// includes the later request also includes the earlier request.
-    pub fn entry_index(self) -> usize {
+    pub(crate) fn entry_index(self) -> usize {
         self.node % MAX_ENTRIES
     }
 }
 
 impl CausalPast {
     /// Returns whether information about a request may have reached the clock's owner.
-    pub fn includes(&self, request: Request) -> bool {
+    pub(crate) fn includes(&self, request: Request) -> bool {
         let bound = self.bounds().get(request.entry_index());
         bound.is_some_and(|&bound| request.operation < bound)
     }

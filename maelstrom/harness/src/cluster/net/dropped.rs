@@ -45,7 +45,7 @@ impl DroppedMessages {
     /// Schedules dropped messages for late delivery. The callback `arrival_time` is called for each message, oldest
     /// first. If it returns a time, the message arrives at that time on the network's clock, regardless of faults. If
     /// it returns `None`, the message remains stored, and can still be scheduled later.
-    pub fn deliver_late(
+    pub(crate) fn deliver_late(
         &mut self,
         mut arrival_time: impl FnMut(&DroppedMessage) -> Option<Duration>,
     ) {
@@ -62,7 +62,7 @@ impl DroppedMessages {
     }
 
     /// Returns the dropped messages that have not been scheduled for late delivery, oldest first.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &DroppedMessage> {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &DroppedMessage> {
         self.messages.iter()
     }
 

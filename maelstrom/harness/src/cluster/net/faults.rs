@@ -125,7 +125,7 @@ impl Faults {
     /// Lets faults affect only the messages whose selection indices are in `kept`, and spares all other messages. The
     /// first message that any fault selects has index 0, the next has index 1, and so on. Spared messages have indices
     /// too.
-    pub fn keep(&mut self, kept: Kept) {
+    pub(crate) fn keep(&mut self, kept: Kept) {
         self.eligible_messages = kept;
     }
 
@@ -166,7 +166,7 @@ impl Faults {
 
     /// Returns how many times a fault has selected a message. Unlike `counts`, this includes the messages that were
     /// then spared.
-    pub fn affected_count(&self) -> u64 {
+    pub(crate) fn affected_count(&self) -> u64 {
         self.selected_count
     }
 

@@ -94,7 +94,7 @@ impl InFlight {
     }
 
     /// Delivers a copy of a message immediately. Returns false if the message is not in flight.
-    pub fn deliver_copy(&self, number: u64) -> bool {
+    pub(crate) fn deliver_copy(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let Some(pending) = messages.by_number.get(&number) else {
             return false;
@@ -116,7 +116,7 @@ impl InFlight {
     }
 
     /// Drops a message. Returns false if it is not in flight.
-    pub fn drop_message(&self, number: u64) -> bool {
+    pub(crate) fn drop_message(&self, number: u64) -> bool {
         let mut messages = self.0.borrow_mut();
         let Some(message) = messages.remove(number) else {
             return false;
@@ -126,7 +126,7 @@ impl InFlight {
     }
 
     /// Sets whether to hold back all messages that are sent from now on.
-    pub fn hold_new(&self, holds_new_messages: bool) {
+    pub(crate) fn hold_new(&self, holds_new_messages: bool) {
         self.0.borrow_mut().holds_new_messages = holds_new_messages;
     }
 

@@ -11,8 +11,7 @@ use crate::edn::Value;
 
 /// The category of a message in the statistics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Traffic {
+pub(super) enum Traffic {
     /// A message whose sender or receiver is a client.
     Client,
     /// A message between servers. A *server* is a node or a service such as lin-kv.
@@ -69,7 +68,7 @@ impl Counts {
 
     /// Returns the number of messages sent per operation, or `None` if there are no operations. The result is an `f32`
     /// to match Maelstrom's precision.
-    pub fn per_op(&self, operations: usize) -> Option<f32> {
+    pub(crate) fn per_op(&self, operations: usize) -> Option<f32> {
         (operations > 0).then(|| (self.sent as f64 / operations as f64) as f32)
     }
 
@@ -88,7 +87,7 @@ impl Counts {
 #[derive(Debug)]
 pub struct Journal {
     /// The counts of messages whose sender or receiver is a client.
-    pub clients: Counts,
+    pub(super) clients: Counts,
     /// The counts of all other messages.
     pub servers: Counts,
     recording: Recording,
@@ -167,7 +166,7 @@ impl Journal {
     }
 
     /// Closes the message log, if there is one. Returns the I/O error if writing the log failed.
-    pub fn close_log(&mut self) -> Option<std::io::Error> {
+    pub(crate) fn close_log(&mut self) -> Option<std::io::Error> {
         let log = self.log.take()?;
         log.close().err()
     }
@@ -196,7 +195,7 @@ impl Journal {
     }
 
     /// Returns the `:net` section of the results. `operations` is the number of operations in the run.
-    pub fn to_edn(&self, operations: usize) -> Value {
+    pub(crate) fn to_edn(&self, operations: usize) -> Value {
         Value::map([
             ("all", self.all().to_edn(self.all().per_op(operations))),
             ("clients", self.clients.to_edn(None)),

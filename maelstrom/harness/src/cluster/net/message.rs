@@ -22,7 +22,7 @@ pub struct EndpointId(pub u32);
 
 impl EndpointId {
     /// Returns the endpoint of a node.
-    pub fn of_node(node: usize) -> EndpointId {
+    pub(crate) fn of_node(node: usize) -> EndpointId {
         EndpointId(u32::try_from(node).expect("the number of nodes fits into 32 bits"))
     }
 
@@ -116,15 +116,15 @@ impl Message {
 #[derive(Debug)]
 pub struct ParsedLine<'a> {
     /// The sender's name, as given in the message.
-    pub src: Cow<'a, str>,
+    pub(crate) src: Cow<'a, str>,
     /// The receiver's name, as given in the message.
-    pub dest: Cow<'a, str>,
+    pub(crate) dest: Cow<'a, str>,
     /// The body's text, or `{}` if the body was missing or empty.
-    pub body: &'a str,
+    pub(crate) body: &'a str,
     /// Any text that follows the message on the same line. This text is ignored.
-    pub rest: &'a str,
+    pub(crate) rest: &'a str,
     /// Whether the line starts with a byte order mark, which is ignored.
-    pub has_byte_order_mark: bool,
+    pub(crate) has_byte_order_mark: bool,
 }
 
 #[derive(Deserialize)]
@@ -196,7 +196,7 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
 ///
 /// JSON forbids unescaped control characters, but Maelstrom accepts them, so this harness must accept them too. Shell
 /// scripts and C programs often write an unescaped tab.
-pub fn with_escapes(line: &str) -> Option<String> {
+pub(crate) fn with_escapes(line: &str) -> Option<String> {
     let mut text = String::new();
     let mut in_string = false;
     let mut is_escaped = false;

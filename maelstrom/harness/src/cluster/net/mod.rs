@@ -47,10 +47,12 @@ pub use faults::{Blocked, Cut, FaultCounts, FaultId, Faults, LinkFault};
 pub use in_flight::InFlight;
 #[doc(hidden)]
 pub use intervention::Intervention;
-pub use journal::{Counts, Event, EventKind, Journal, Recording, Traffic};
+use journal::Traffic;
+pub use journal::{Counts, Event, EventKind, Journal, Recording};
 pub use latency::{Distribution, Latency};
 pub(crate) use message::is_reply;
-pub use message::{Body, EndpointId, Message, body_text, parse_line, with_escapes};
+pub(crate) use message::with_escapes;
+pub use message::{Body, EndpointId, Message, body_text, parse_line};
 pub(crate) use message_log::MemoryLog;
 pub use message_log::{Fate, MessageLog};
 
@@ -59,7 +61,7 @@ use endpoint::{Endpoint, Envelope, Pump};
 
 /// Why a message could not be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SendError {
+pub(crate) enum SendError {
     /// No endpoint of this name was ever registered.
     Unknown(String),
     /// The name belongs to a client that has been unregistered.
@@ -161,7 +163,7 @@ impl Net {
     }
 
     /// Removes an endpoint, which can then neither send nor receive.
-    pub fn unregister(&mut self, id: EndpointId) {
+    pub(crate) fn unregister(&mut self, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         endpoint.pump = Pump::Unregistered;
         endpoint.inbox = BinaryHeap::new();
@@ -172,7 +174,7 @@ impl Net {
     /// # Errors
     ///
     /// Returns an error if the endpoint does not exist or has been unregistered.
-    pub fn resolve(&self, name: &str) -> Result<EndpointId, SendError> {
+    pub(crate) fn resolve(&self, name: &str) -> Result<EndpointId, SendError> {
         match self.by_name.get(name) {
             Some(id) if !matches!(self.endpoints[id.index()].pump, Pump::Unregistered) => Ok(*id),
             Some(_) => Err(SendError::Gone(name.to_owned())),
@@ -245,7 +247,7 @@ impl Net {
     }
 
     /// Makes the network write every message to `log`. Must be called before any endpoint is registered.
-    pub fn keep_messages(&mut self, log: MessageLog) {
+    pub(crate) fn keep_messages(&mut self, log: MessageLog) {
         assert!(
             self.endpoints.is_empty(),
             "the log must be set before any endpoint"
@@ -254,7 +256,7 @@ impl Net {
     }
 
     /// Records when the history of client operations begins. `origin` is measured from the start of the network.
-    pub fn begin_history(&mut self, origin: Duration) {
+    pub(crate) fn begin_history(&mut self, origin: Duration) {
         self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
             log.write_origin(origin);
@@ -363,7 +365,7 @@ impl Net {
     }
 
     /// Starts or stops delivery to an endpoint. While delivery is stopped, the endpoint's messages are queued.
-    pub fn set_receiving(&mut self, now: Duration, id: EndpointId, receiving: bool) {
+    pub(crate) fn set_receiving(&mut self, now: Duration, id: EndpointId, receiving: bool) {
         let pump = &mut self.endpoints[id.index()].pump;
         match (&pump, receiving) {
             (Pump::Ready, false) => *pump = Pump::Stopped,
@@ -376,7 +378,7 @@ impl Net {
     }
 
     /// Marks a killed node as down. Messages that arrive while it is down are lost.
-    pub fn take_down(&mut self, id: EndpointId) {
+    pub(crate) fn take_down(&mut self, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         if let Pump::Sleeping(_, envelope) = std::mem::replace(&mut endpoint.pump, Pump::Down) {
             endpoint.inbox.push(envelope);
@@ -388,7 +390,7 @@ impl Net {
     ///
     /// This method does not run the pump. The pump next runs when the node's `init` request is sent, so `init` arrives
     /// before the older messages.
-    pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
+    pub(crate) fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         let (pending, lost): (Vec<Envelope>, Vec<Envelope>) = std::mem::take(&mut endpoint.inbox)
             .into_iter()

@@ -45,7 +45,7 @@ pub(super) type Effect = (Json, Option<Json>);
 
 impl<'a> Request<'a> {
     /// Parses a request body. Returns `None` if its type is unknown.
-    pub fn parse(body: &'a Json) -> Option<Request<'a>> {
+    pub(super) fn parse(body: &'a Json) -> Option<Request<'a>> {
         let field = |name: &str| &body[name];
         let action = match body.get("type").and_then(Json::as_str) {
             Some("read") => Action::Read,
@@ -71,7 +71,7 @@ impl<'a> Request<'a> {
 
     /// Adapts the request to `lww-kv`, the last-write-wins service. In that service, a compare-and-set never creates a
     /// key, and the error message does not put `from` in quotes.
-    pub fn for_lww_kv(mut self) -> Request<'a> {
+    pub(super) fn for_lww_kv(mut self) -> Request<'a> {
         if let Action::Cas {
             create_if_not_exists,
             quotes_strings,
@@ -85,7 +85,7 @@ impl<'a> Request<'a> {
     }
 
     /// Returns the effect of the request. `current` is the key's value, or `None` if the key does not exist.
-    pub fn apply(&self, current: Option<&Json>) -> Effect {
+    pub(super) fn apply(&self, current: Option<&Json>) -> Effect {
         match self.action {
             Action::Read => match current {
                 Some(value) => (json!({ "type": "read_ok", "value": value }), None),
@@ -145,7 +145,7 @@ fn clojure_text(value: &Json) -> String {
 
 /// `lin-kv`: a single replica that handles one request at a time.
 #[derive(Clone, Debug, Default)]
-pub struct LinKv {
+pub(super) struct LinKv {
     values: BTreeMap<Key, Json>,
 }
 

@@ -54,7 +54,7 @@ impl fmt::Display for Merges {
 ///
 /// Maelstrom's documentation mentions five replicas, but its code has two.
 #[derive(Clone, Debug, Default)]
-pub struct LwwKv {
+pub(super) struct LwwKv {
     replicas: [Replica; 2],
     merges: Merges,
 }
@@ -90,7 +90,7 @@ impl Service for LwwKv {
 
 impl LwwKv {
     /// Creates an empty store.
-    pub fn new(merges: Merges) -> LwwKv {
+    pub(super) fn new(merges: Merges) -> LwwKv {
         LwwKv {
             merges,
             ..LwwKv::default()

@@ -18,10 +18,10 @@ mod tso;
 
 pub use lww_kv::Merges;
 
-pub use kv::LinKv;
-pub use lww_kv::LwwKv;
-pub use seq_kv::SeqKv;
-pub use tso::LinTso;
+use kv::LinKv;
+use lww_kv::LwwKv;
+use seq_kv::SeqKv;
+use tso::LinTso;
 
 use serde_json::Value as Json;
 

@@ -24,11 +24,11 @@ use super::kv::{Key, Request};
 use crate::tools::seed::ChaCha8Rng;
 
 /// The number of states that the service retains.
-pub const RETAINED_STATES: u64 = 32;
+pub(super) const RETAINED_STATES: u64 = 32;
 
 /// The sequentially consistent store.
 #[derive(Clone, Debug, Default)]
-pub struct SeqKv {
+pub(super) struct SeqKv {
     /// The number of the newest state. It starts at 0 and increases by 1 with each new state.
     pub(super) newest_state: u64,
     /// The versions of each key, oldest first. A version is a pair `(state, value)`, where `state` is the number of the
@@ -61,7 +61,7 @@ impl Service for SeqKv {
 
 impl SeqKv {
     /// Returns a requester's index: the number of the last state that it saw.
-    pub fn index(&self, requester: &str) -> u64 {
+    pub(super) fn index(&self, requester: &str) -> u64 {
         self.requester_indices.get(requester).copied().unwrap_or(0)
     }
 

@@ -7,7 +7,7 @@ use crate::tools::seed::ChaCha8Rng;
 
 /// A timestamp oracle that answers requests with consecutive integers, starting at 0.
 #[derive(Clone, Debug, Default)]
-pub struct LinTso {
+pub(super) struct LinTso {
     next_timestamp: u64,
 }
 

@@ -78,7 +78,7 @@ pub struct FaultInterval {
     /// The time at which the fault was repaired. For a fault that was never repaired, this is the end of the history.
     pub to: Duration,
     /// The fault's effect as the history records it, such as `{"n1" :killed}`.
-    pub effect: Value,
+    pub(crate) effect: Value,
     /// The nodes that the fault affected directly. The list is empty if the fault affected the whole network.
     pub nodes: Vec<String>,
     /// For a partition, maps each node to the nodes that it could not receive messages from. Empty for other faults.
@@ -90,7 +90,7 @@ pub struct FaultInterval {
 
 impl FaultInterval {
     /// Returns whether the fault was active at some point between `from` and `to`.
-    pub fn overlaps(&self, from: Duration, to: Duration) -> bool {
+    pub(crate) fn overlaps(&self, from: Duration, to: Duration) -> bool {
         self.from <= to && from <= self.to
     }
 

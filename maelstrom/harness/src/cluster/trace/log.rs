@@ -35,7 +35,7 @@ pub struct LogLine {
 
 impl LogLine {
     /// Returns the first line of the file.
-    pub fn header() -> String {
+    pub(crate) fn header() -> String {
         versioned::header(VERSION)
     }
 
@@ -62,7 +62,7 @@ impl Log {
     /// # Errors
     ///
     /// Returns an error if the file cannot be read or has a newer format version.
-    pub fn read(file: impl BufRead) -> Result<Log> {
+    pub(crate) fn read(file: impl BufRead) -> Result<Log> {
         let mut lines = Vec::new();
         // `Quota::LOG` is the size limit. The closure returns the number of bytes that count toward this limit.
         let quota = versioned::read(file, "logs", VERSION, Quota::LOG, |line| {

@@ -167,7 +167,7 @@ impl MessageTable {
     }
 
     /// Builds a table from the events that are stored in a journal.
-    pub fn of_journal(journal: &Journal) -> MessageTable {
+    pub(crate) fn of_journal(journal: &Journal) -> MessageTable {
         let mut table = MessageTable {
             origin_us: micros(journal.origin()),
             ..MessageTable::default()
@@ -185,16 +185,6 @@ impl MessageTable {
             }
         }
         table
-    }
-
-    /// Adds one line of the log.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the line is malformed.
-    pub fn add(&mut self, line: &str) -> serde_json::Result<()> {
-        self.add_event(MessageEvent::parse(line)?);
-        Ok(())
     }
 
     /// Returns whether the table lacks some messages of the run. That happens if the log reaches its size limit or ends in

@@ -22,6 +22,7 @@ pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use moves::{AdversaryMove, adversary_moves};
-pub use recovery::{FaultEntry, Phase, RecoveryRecord, Stall, Symptom};
+pub(crate) use recovery::FaultEntry;
+pub use recovery::{Phase, RecoveryRecord, Stall, Symptom};
 pub(crate) use states::LEADER_ROLES;
 pub use states::{NodeState, StateLog, StateReport, StateUpdate};

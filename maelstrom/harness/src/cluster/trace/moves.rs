@@ -14,7 +14,7 @@ pub struct AdversaryMove<'a> {
     /// The time of the move, measured from the start of the history.
     pub at: Duration,
     /// A description of the move, in one or two sentences.
-    pub text: &'a str,
+    text: &'a str,
 }
 
 impl fmt::Display for AdversaryMove<'_> {

@@ -33,7 +33,7 @@ pub struct RecoveryRecord {
     /// The phases in order. The list is empty if the run had no recovery check.
     pub phases: Vec<Phase>,
     /// The entries that the outages would have added to a history.
-    pub faults: Vec<FaultEntry>,
+    pub(crate) faults: Vec<FaultEntry>,
     /// The wait that ended the check, if the cluster did not recover.
     pub stall: Option<Stall>,
     /// The time at which the last phase ended.
@@ -56,13 +56,13 @@ pub struct Phase {
     /// `recovery` or `outage`.
     pub name: String,
     /// A phrase that completes the name, such as `after the faults ended`.
-    pub description: String,
+    pub(crate) description: String,
 }
 
 /// An entry of the nemesis, as in a history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct FaultEntry {
+pub(crate) struct FaultEntry {
     /// The time.
     pub at_us: u64,
     /// The function, such as `start-partition`.
@@ -78,7 +78,7 @@ pub struct Stall {
     /// What the clients saw.
     pub symptom: Symptom,
     /// The same in words, as in the warning.
-    pub claim: String,
+    pub(crate) claim: String,
     /// The nodes that showed the symptom.
     pub nodes: Vec<String>,
     /// The time of the last progress.
@@ -104,12 +104,12 @@ struct Header<R> {
 
 impl RecoveryRecord {
     /// Returns whether the run had no recovery check.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.phases.is_empty()
     }
 
     /// Returns whether the check injected an outage of its own. A first phase only prolongs a partition of the run.
-    pub fn has_outage(&self) -> bool {
+    pub(crate) fn has_outage(&self) -> bool {
         self.phases
             .iter()
             .skip(1)
@@ -173,7 +173,7 @@ impl RecoveryRecord {
     /// # Errors
     ///
     /// Returns an error if the file is damaged or has a newer format version.
-    pub fn read(file: impl BufRead) -> Result<RecoveryRecord> {
+    pub(crate) fn read(file: impl BufRead) -> Result<RecoveryRecord> {
         let mut text = BufReader::new(GzDecoder::new(file)).take(UNCOMPRESSED_BYTES_MAX);
         let mut first_line = String::new();
         text.read_line(&mut first_line)?;

@@ -114,9 +114,9 @@ impl StateUpdate {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateReport {
     /// The time, in microseconds since the history began.
-    pub at_us: i64,
+    pub(crate) at_us: i64,
     /// The name of the node.
-    pub node: String,
+    pub(crate) node: String,
     /// The node's new state, or a change to its previous state.
     pub update: StateUpdate,
 }
@@ -132,7 +132,7 @@ struct Line<'a>(
 
 impl StateReport {
     /// Returns the first line of the file.
-    pub fn header() -> String {
+    pub(crate) fn header() -> String {
         versioned::header(VERSION)
     }
 
@@ -223,7 +223,7 @@ impl StateLog {
     }
 
     /// Returns a node's state at time `at_us`, or `None` if the node had not reported one yet.
-    pub fn state_at(&self, node: &str, at_us: i64) -> Option<Json> {
+    pub(crate) fn state_at(&self, node: &str, at_us: i64) -> Option<Json> {
         let end = self.reports.partition_point(|report| report.at_us <= at_us);
         let earlier_reports = &self.reports[..end];
         let last_full_index = earlier_reports.iter().rposition(|report| {

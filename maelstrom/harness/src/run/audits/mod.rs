@@ -71,7 +71,11 @@ pub(crate) struct Audits {
 }
 
 impl Audits {
-    pub fn new(workload: &AnyWorkload, settings: &Settings, visibility: Visibility) -> Audits {
+    pub(crate) fn new(
+        workload: &AnyWorkload,
+        settings: &Settings,
+        visibility: Visibility,
+    ) -> Audits {
         let sees_everything = visibility == Visibility::Everything;
         Audits {
             consensus: consensus::Consensus::default(),
@@ -107,17 +111,17 @@ impl Audits {
             .chain(self.of_workload.iter().map(|audit| &**audit as &dyn Audit))
     }
 
-    pub fn nodes_owing_replies(&self) -> Vec<usize> {
+    pub(super) fn nodes_owing_replies(&self) -> Vec<usize> {
         self.requests
             .as_ref()
             .map_or_else(Vec::new, Requests::nodes_owing_replies)
     }
 
-    pub fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+    pub(crate) fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         self.all().flat_map(|audit| audit.violations(run)).collect()
     }
 
-    pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+    pub(crate) fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         self.all().flat_map(|audit| audit.omissions(run)).collect()
     }
 }

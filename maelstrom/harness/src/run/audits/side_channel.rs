@@ -63,7 +63,7 @@ impl Audit for SideChannels {
 }
 
 impl SideChannels {
-    pub fn new(workload: AnyWorkload) -> SideChannels {
+    pub(super) fn new(workload: AnyWorkload) -> SideChannels {
         SideChannels {
             workload,
             writers: foldhash::HashMap::default(),

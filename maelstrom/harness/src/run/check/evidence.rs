@@ -28,8 +28,7 @@ pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
 /// The result of the check: a list of problems. Any problem makes the history too weak to support a verdict of `valid`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct EvidenceAnalysis {
+pub(super) struct EvidenceAnalysis {
     problems: Vec<String>,
 }
 
@@ -39,7 +38,7 @@ pub struct EvidenceAnalysis {
 /// - The history contains operations of another workload.
 /// - More than half of the requests have an unknown outcome, and faults do not explain that.
 /// - None of the final reads succeeded.
-pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
+pub(super) fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
     let problems = [
         find_empty_history(history),
         find_foreign_operations(history, workload),

@@ -44,7 +44,7 @@ pub(crate) struct ExchangeEvent {
 
 impl ExchangeEvent {
     /// Returns the line that stands for `count` events.
-    pub fn gap(at_us: i64, count: usize) -> ExchangeEvent {
+    pub(crate) fn gap(at_us: i64, count: usize) -> ExchangeEvent {
         ExchangeEvent {
             at_us,
             text: format!("… {count} more"),
@@ -54,7 +54,7 @@ impl ExchangeEvent {
     }
 
     /// Returns the event as one line.
-    pub fn line(&self) -> String {
+    fn line(&self) -> String {
         match self.omitted {
             0 => format!("{:>8.3} s  {}", self.at_us as f64 / 1e6, self.text),
             _ => format!("{INDENT}{}", self.text),

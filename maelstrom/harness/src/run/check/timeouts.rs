@@ -17,7 +17,7 @@ pub struct Timeouts {
     /// The history index of the invocation that timed out first, once the cluster was serving.
     pub(crate) example: usize,
     /// The time at which the example timed out.
-    pub at: Duration,
+    pub(crate) at: Duration,
 }
 
 impl Timeouts {

@@ -23,12 +23,12 @@ impl Observer for ObservingGenerator {
 }
 
 impl Operations {
-    pub fn attach(runner: &mut Runner<'_>, generator: Box<dyn Generator>) -> Operations {
+    pub(super) fn attach(runner: &mut Runner<'_>, generator: Box<dyn Generator>) -> Operations {
         Operations(runner.observers.attach(ObservingGenerator(generator)))
     }
 
     /// Polls the generator. No operation starts at or after `cutoff`.
-    pub fn next(&self, runner: &Runner<'_>, rng: &mut ChaCha8Rng, cutoff: Duration) -> Next {
+    pub(super) fn next(&self, runner: &Runner<'_>, rng: &mut ChaCha8Rng, cutoff: Duration) -> Next {
         let now = runner.now();
         if now >= cutoff {
             return Next::Wait(Some(cutoff));

@@ -28,22 +28,22 @@ pub struct Outcome {
     /// The messages on the network.
     pub journal: Journal,
     /// The states that the nodes reported. They are recorded only if `Plan::keeps_states` is set.
-    pub states: Vec<NodeState>,
+    pub(crate) states: Vec<NodeState>,
     /// The lines that the nodes logged. They are recorded only if `Plan::keeps_log` is set.
-    pub log: Log,
+    pub(crate) log: Log,
     /// How many messages were affected by network faults.
-    pub fault_counts: FaultCounts,
+    pub(crate) fault_counts: FaultCounts,
     /// How many times a node was killed.
-    pub kills: usize,
+    pub(crate) kills: usize,
     /// How many times a node was paused.
-    pub pauses: usize,
+    pub(crate) pauses: usize,
     /// The number of *decisions* in the run, by kind. The harness makes a decision whenever it invokes an operation,
     /// injects a fault, or applies a fault to a message. It shrinks a failing run by replaying the run without some of
     /// the decisions.
-    pub decisions: DecisionCounts,
+    pub(crate) decisions: DecisionCounts,
     /// The actions of the adversary, a nemesis that watches the run and targets the apparent leader. Shrinking can omit
     /// these actions too.
-    pub moves: Moves,
+    pub(crate) moves: Moves,
     /// The warnings, sorted by kind and node. They do not affect the verdict.
     pub warnings: Vec<Warning>,
     /// The time at which the run ended, measured from the start of the history.
@@ -55,7 +55,7 @@ pub struct Outcome {
     /// The phases, faults and messages that followed the history.
     pub recovery_record: RecoveryRecord,
     /// The number of messages in all phases.
-    pub message_count: u64,
+    pub(crate) message_count: u64,
 }
 
 impl Outcome {
@@ -221,12 +221,12 @@ impl Outcome {
     }
 
     /// Returns the network statistics, which form the `:net` section of `results.edn`.
-    pub fn net_stats(&self) -> Value {
+    pub(crate) fn net_stats(&self) -> Value {
         self.journal.to_edn(self.operations())
     }
 
     /// Returns the number of protocol violations by nodes.
-    pub fn protocol_violations(&self) -> usize {
+    pub(crate) fn protocol_violations(&self) -> usize {
         let violations = self
             .warnings
             .iter()

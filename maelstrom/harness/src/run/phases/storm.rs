@@ -137,7 +137,7 @@ impl Observer for StormWatch {
 }
 
 impl StormWatch {
-    pub fn new(policy: StormPolicy, node_count: usize, alarm: AlarmSlot) -> StormWatch {
+    pub(super) fn new(policy: StormPolicy, node_count: usize, alarm: AlarmSlot) -> StormWatch {
         let refill_per_second = MESSAGES_PER_NODE_SECOND * node_count as u64;
         StormWatch {
             policy,
@@ -196,7 +196,7 @@ impl StormWatch {
     }
 
     /// Describes the largest flow among the latest messages, if it repeats.
-    pub fn repeating_message(&self, now: Duration) -> Option<String> {
+    pub(super) fn repeating_message(&self, now: Duration) -> Option<String> {
         let start = self.recent.len().saturating_sub(SAMPLE_MESSAGES);
         let oldest = self.recent.get(start)?;
         let flows = Flow::most_frequent(self.recent.range(start..));
@@ -234,7 +234,7 @@ impl StormWatch {
 
     /// Adds the most frequent of the latest messages to a statement about too many messages. Returns `None` if no
     /// message was observed.
-    pub fn explain(&self, statement: &str) -> Option<Storm> {
+    pub(super) fn explain(&self, statement: &str) -> Option<Storm> {
         let flows = Flow::most_frequent(self.recent.iter());
         let busiest = flows.first()?;
         let [sender, receiver] = self.parties(busiest.link);

@@ -248,20 +248,8 @@ fn text_after_message_is_ignored_with_warning() {
         warning_kinds(&outcome),
         [WarningKind::MalformedLine, WarningKind::TextAfterMessage]
     );
-    // All three faulty lines violate the protocol, but only the malformed line ("listening") would be fatal in
-    // Maelstrom.
-    assert_eq!(
-        (
-            outcome.protocol_violations(),
-            outcome
-                .warnings
-                .iter()
-                .filter(|warning| warning.kind.is_fatal_in_maelstrom())
-                .map(|warning| warning.count)
-                .sum::<u64>()
-        ),
-        (3, 1)
-    );
+    // All three faulty lines violate the protocol.
+    assert_eq!(outcome.protocol_violations(), 3);
 }
 
 #[test]

@@ -40,7 +40,7 @@ pub(super) struct Call {
 
 impl Call {
     /// Returns the `type` of the request, which [`body_text`] puts first.
-    pub fn request_type(&self) -> &str {
+    pub(super) fn request_type(&self) -> &str {
         let rest = self.request.strip_prefix(r#"{"type":""#);
         rest.and_then(|rest| rest.split('"').next())
             .unwrap_or("client")
@@ -136,7 +136,7 @@ impl Calls {
     }
 
     /// Makes every pending operation expire by `deadline`, in host time. An earlier deadline stays unchanged.
-    pub fn cap_operation_deadlines(&mut self, deadline: Duration) {
+    pub(crate) fn cap_operation_deadlines(&mut self, deadline: Duration) {
         let clients: Vec<EndpointId> = self
             .by_client
             .iter()
@@ -215,7 +215,7 @@ impl CallOutcome {
 
 impl CallOutcome {
     /// Returns the body of the reply, which may be an error. Returns `None` after a timeout.
-    pub fn body(&self) -> Option<Json> {
+    pub(crate) fn body(&self) -> Option<Json> {
         match self {
             CallOutcome::Reply(body) => Some(body.clone()),
             CallOutcome::Error(code, text) => {
@@ -243,7 +243,7 @@ impl Runner<'_> {
     /// Sends a request that is not an operation of the workload. `on_end` receives the reply or the timeout.
     ///
     /// The request comes from a new client, unless the node has served the previous request of the same `session`.
-    pub fn request(
+    pub(crate) fn request(
         &mut self,
         node: usize,
         session: Option<String>,
@@ -265,7 +265,7 @@ impl Runner<'_> {
     }
 
     /// Opens a client for each node, and returns the workload's setup requests, such as `topology`.
-    pub fn prepare_setup_requests(&mut self) -> Vec<SetupRequest> {
+    pub(crate) fn prepare_setup_requests(&mut self) -> Vec<SetupRequest> {
         let mut requests = Vec::new();
         let has_common_setup = self.workload.has_common_set_up();
         let mut setup: Option<(Body, Cow<'static, str>)> = None;
@@ -288,7 +288,7 @@ impl Runner<'_> {
         requests
     }
 
-    pub fn send_setup_request(&mut self, request: SetupRequest) {
+    pub(crate) fn send_setup_request(&mut self, request: SetupRequest) {
         let purpose = Purpose::Setup(request.reply_type);
         self.call_encoded(request.client, request.node, request.body, 1, purpose);
     }
@@ -352,7 +352,7 @@ impl Runner<'_> {
     }
 
     /// Returns whether an operation or a [request](Runner::request) is still waiting for a reply.
-    pub fn has_pending_requests(&self) -> bool {
+    pub(crate) fn has_pending_requests(&self) -> bool {
         let is_request =
             |purpose: &Purpose| matches!(purpose, Purpose::Operation(_) | Purpose::Request { .. });
         !self.threads.all_free()

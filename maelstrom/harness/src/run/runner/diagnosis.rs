@@ -31,7 +31,7 @@ pub(super) struct Symptoms {
 }
 
 impl Symptoms {
-    pub fn add(&mut self, kind: WarningKind, sentence: &str) {
+    pub(super) fn add(&mut self, kind: WarningKind, sentence: &str) {
         if WarningKind::BREACHES.contains(&kind) {
             self.breach.get_or_insert_with(|| sentence.to_owned());
         } else if kind == WarningKind::BuildToolOutput {
@@ -41,7 +41,7 @@ impl Symptoms {
         }
     }
 
-    pub fn record_delivery(&mut self, message: Message) {
+    pub(super) fn record_delivery(&mut self, message: Message) {
         let (_, count) = self
             .since_output
             .get_or_insert_with(|| (message.clone(), 0));
@@ -49,13 +49,13 @@ impl Symptoms {
         self.last_delivered = Some(message);
     }
 
-    pub fn record_output(&mut self) {
+    pub(super) fn record_output(&mut self) {
         self.since_output = None;
     }
 
     /// Describes the messages on which a node may have crashed or hung, from the earliest to the latest. A crash takes a
     /// moment, so the last message is often a harmless one. `calls` are those that wait for the node, the oldest first.
-    pub fn describe_input(&self, calls: &[(EndpointId, &Call)], net: &Net) -> String {
+    pub(super) fn describe_input(&self, calls: &[(EndpointId, &Call)], net: &Net) -> String {
         let Some(last) = &self.last_delivered else {
             return "It had received no message.".to_owned();
         };
@@ -93,7 +93,12 @@ pub(super) struct Suspect<'a> {
 
 impl Suspect<'_> {
     /// Returns an error unless `init` or the workload's setup request, such as `topology`, got a usable reply.
-    pub fn check_setup(&self, call: &Call, reply_type: &str, outcome: CallOutcome) -> Result<()> {
+    pub(super) fn check_setup(
+        &self,
+        call: &Call,
+        reply_type: &str,
+        outcome: CallOutcome,
+    ) -> Result<()> {
         let name = self.name;
         let request_type = call.request_type();
         if let Some(text) = &call.broken_reply {
@@ -145,7 +150,7 @@ impl Suspect<'_> {
 
     /// Returns the error for a node that has exited or timed out before `init_ok`. Its build tool may have garbled the
     /// reply, or not have started the node.
-    pub fn start_error(&self, error: anyhow::Error) -> anyhow::Error {
+    pub(super) fn start_error(&self, error: anyhow::Error) -> anyhow::Error {
         // A build takes no virtual time.
         let may_be_building = error.is::<Hang>() && self.host.is_real_time();
         let doubt = if let Some(sentence) = &self.symptoms.tool_output {

@@ -99,7 +99,7 @@ impl Runner<'_> {
     }
 
     /// Writes a message to a node's stdin immediately.
-    pub fn write_to_node(&mut self, node: usize, message: Message) {
+    pub(crate) fn write_to_node(&mut self, node: usize, message: Message) {
         let mut line = Vec::with_capacity(message.body.len() + 96);
         let src = self.net.name(message.src);
         let dest = self.net.name(message.dest);

@@ -107,7 +107,7 @@ pub(crate) struct Runner<'a> {
 
 impl<'a> Runner<'a> {
     /// Creates a runner whose nodes have not been started yet.
-    pub fn new(config: Config, host: &'a mut dyn Host) -> Runner<'a> {
+    pub(crate) fn new(config: Config, host: &'a mut dyn Host) -> Runner<'a> {
         let Config {
             workload,
             settings,
@@ -141,23 +141,23 @@ impl<'a> Runner<'a> {
     }
 
     /// Makes `origin`, a time on the host's clock, the start of the history.
-    pub fn begin_history(&mut self, origin: Duration) {
+    pub(super) fn begin_history(&mut self, origin: Duration) {
         self.origin = origin;
         self.net.begin_history(origin);
     }
 
     /// Returns the time on the host's clock when the history began.
-    pub fn origin(&self) -> Duration {
+    pub(super) fn origin(&self) -> Duration {
         self.origin
     }
 
     /// Returns the time since the start of the history.
-    pub fn now(&self) -> Duration {
+    pub(super) fn now(&self) -> Duration {
         self.host.now().saturating_sub(self.origin)
     }
 
     /// Delivers the messages that have arrived, and times out the calls that have expired.
-    pub fn process_due_events(&mut self) -> Result<()> {
+    pub(super) fn process_due_events(&mut self) -> Result<()> {
         loop {
             let now = self.host.now();
             while let Some((receiver, message)) = self.net.next_delivery(now) {
@@ -172,7 +172,7 @@ impl<'a> Runner<'a> {
 
     /// Waits for the next event and handles it. `until` is an optional deadline, measured from the start of the
     /// history.
-    pub async fn wait_for_event(&mut self, until: Option<Duration>) -> Result<()> {
+    pub(super) async fn wait_for_event(&mut self, until: Option<Duration>) -> Result<()> {
         ensure!(
             !self.observers.has_any_seen_enough(),
             "an observer stopped the run"
@@ -210,7 +210,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs the event loop until `is_done` holds. Only a reply or a timeout may make it hold.
-    pub async fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) -> Result<()> {
+    pub(super) async fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) -> Result<()> {
         loop {
             self.process_due_events()?;
             if is_done(self) {
@@ -221,12 +221,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Waits until every pending call has received a reply or timed out.
-    pub async fn await_calls(&mut self) -> Result<()> {
+    pub(super) async fn await_calls(&mut self) -> Result<()> {
         self.run_until(|runner| runner.calls.is_empty()).await
     }
 
     /// Runs the event loop until the time `end`.
-    pub async fn idle_until(&mut self, end: Duration) -> Result<()> {
+    pub(super) async fn idle_until(&mut self, end: Duration) -> Result<()> {
         while self.now() < end {
             self.process_due_events()?;
             self.wait_for_event(Some(end)).await?;
@@ -235,13 +235,13 @@ impl<'a> Runner<'a> {
     }
 
     /// Adds an entry to the history.
-    pub fn record_entry(&mut self, operation: Operation) {
+    pub(super) fn record_entry(&mut self, operation: Operation) {
         let operation = self.history.push(operation);
         self.observers.notify(Event::Entry(operation));
     }
 
     /// Adds an entry of the nemesis to the history.
-    pub fn record_nemesis_entry(&mut self, f: &'static str, value: Value) {
+    pub(super) fn record_nemesis_entry(&mut self, f: &'static str, value: Value) {
         self.record_entry(Operation {
             time: self.now(),
             ..Invocation::new(f, value).to_entry(Process::Nemesis, Kind::Info)
@@ -250,14 +250,14 @@ impl<'a> Runner<'a> {
 
     /// Fetches the lines that the nodes have written to stderr. They are recorded once setup is complete, because their
     /// times are measured from the start of the history.
-    pub fn collect_stderr(&mut self) {
+    pub(super) fn collect_stderr(&mut self) {
         self.stderr.add(self.host.take_stderr(), self.net.next_id());
         if self.nodes.is_setup_complete {
             self.stderr.record(self.origin, &self.observers);
         }
     }
 
-    pub fn begin_phase(&mut self, name: &'static str) {
+    pub(super) fn begin_phase(&mut self, name: &'static str) {
         self.position.phase = name;
         self.report_position();
     }
@@ -267,12 +267,12 @@ impl<'a> Runner<'a> {
         self.observers.notify(Event::Reached(self.position));
     }
 
-    pub fn announce(&self, milestone: &str) {
+    pub(super) fn announce(&self, milestone: &str) {
         self.observers.notify(Event::Milestone(milestone));
     }
 
     /// Shows a warning to the user now. Only `self.warnings` is part of the run's outcome.
-    pub fn show_warning(&self, text: &str) {
+    pub(super) fn show_warning(&self, text: &str) {
         self.observers.notify(Event::Warning(text));
     }
 }

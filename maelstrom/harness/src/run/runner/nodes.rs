@@ -52,7 +52,7 @@ pub(super) struct Node {
 impl Node {
     /// Returns whether the node's process gets a message that has arrived. Its first message is always `init`. One that
     /// arrives earlier was on its way to the previous process, and is lost with it.
-    pub fn accepts(&mut self, message: &Message) -> bool {
+    pub(super) fn accepts(&mut self, message: &Message) -> bool {
         if self.init_client == Some(message.src) {
             self.awaits_init = false;
         }
@@ -73,11 +73,11 @@ impl Nodes {
         }
     }
 
-    pub fn is_down(&self, node: usize) -> bool {
+    pub(crate) fn is_down(&self, node: usize) -> bool {
         self.states[node].is_down
     }
 
-    pub fn has_restarted(&self, node: usize) -> bool {
+    pub(crate) fn has_restarted(&self, node: usize) -> bool {
         self.states[node].has_restarted
     }
 }
@@ -85,14 +85,14 @@ impl Nodes {
 impl Runner<'_> {
     /// Sends `init` to a node that has not started yet. It and all later messages wait for
     /// [`start_node`](Runner::start_node).
-    pub fn queue_init(&mut self, node: usize) {
+    pub(crate) fn queue_init(&mut self, node: usize) {
         self.net
             .set_receiving(self.host.now(), EndpointId::of_node(node), false);
         self.send_init(node);
     }
 
     /// Starts a node whose `init` is queued. The node's time to reply begins now.
-    pub fn start_node(&mut self, node: usize) -> Result<()> {
+    pub(crate) fn start_node(&mut self, node: usize) -> Result<()> {
         self.host.start(node)?;
         let now = self.host.now();
         if let Some(client) = self.calls.init_client(node) {
@@ -205,7 +205,7 @@ impl Runner<'_> {
     }
 
     /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
-    pub fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
+    pub(crate) fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
         let error = anyhow!("{report}\n{}", self.describe_input(node));
         match self.calls.init_client(node) {
             Some(_) => self.suspect(node).start_error(error),
@@ -237,7 +237,7 @@ impl Runner<'_> {
     }
 
     /// Calls `update`, which starts or ends faults, and carries out the actions that it requests.
-    pub fn update_faults(
+    pub(crate) fn update_faults(
         &mut self,
         update: impl FnOnce(&mut FaultContext<'_>) -> Vec<FaultRecord>,
     ) -> Result<()> {
@@ -249,7 +249,7 @@ impl Runner<'_> {
 
     /// Calls `update`, which starts or ends faults, and adds the returned records to the history. Returns the actions
     /// that `update` requested, such as killing a node.
-    pub fn record_faults(
+    pub(crate) fn record_faults(
         &mut self,
         update: impl FnOnce(&mut FaultContext<'_>) -> Vec<FaultRecord>,
     ) -> Vec<Action> {
@@ -280,7 +280,7 @@ impl Runner<'_> {
     }
 
     /// Applies an action of a fault to a node.
-    pub fn apply(&mut self, action: Action) -> Result<()> {
+    pub(crate) fn apply(&mut self, action: Action) -> Result<()> {
         // To find the cause of an anomaly, the harness can replay a run with its faults suspended for a time. Repairs
         // still apply during that time.
         let is_repair = matches!(

@@ -21,7 +21,7 @@ pub(crate) struct Recorded<'r, 'a> {
 }
 
 impl<'r, 'a> Recorded<'r, 'a> {
-    pub fn new(runner: &'r mut Runner<'a>, history: &'r History) -> Self {
+    pub(crate) fn new(runner: &'r mut Runner<'a>, history: &'r History) -> Self {
         Recorded {
             runner,
             history,
@@ -31,7 +31,7 @@ impl<'r, 'a> Recorded<'r, 'a> {
     }
 
     /// Adds an entry of the history.
-    pub fn add_entry(&mut self, entry: &Operation) {
+    pub(crate) fn add_entry(&mut self, entry: &Operation) {
         let runner = &mut *self.runner;
         runner.observers.notify(Event::Entry(entry));
         let Process::Client(process) = entry.process else {
@@ -62,7 +62,13 @@ impl<'r, 'a> Recorded<'r, 'a> {
 
     /// Adds the sending of a message. `names` holds its writer, the sender that it names, and its receiver. `operation`
     /// is the index of its invocation, if the message is a client's request.
-    pub fn add_sending(&mut self, id: u64, names: [&str; 3], operation: Option<usize>, body: Body) {
+    pub(crate) fn add_sending(
+        &mut self,
+        id: u64,
+        names: [&str; 3],
+        operation: Option<usize>,
+        body: Body,
+    ) {
         let [writer, src, dest] = names.map(|name| self.endpoint(name));
         let runner = &mut *self.runner;
         let mut message = Message::new(runner.net.next_id(), src, dest, body.clone());
@@ -86,7 +92,7 @@ impl<'r, 'a> Recorded<'r, 'a> {
     }
 
     /// Adds the receipt of the message that was sent with this `id`.
-    pub fn add_receipt(&mut self, id: u64) {
+    pub(crate) fn add_receipt(&mut self, id: u64) {
         let Some(message) = self.in_flight.remove(&id) else {
             return;
         };
@@ -100,7 +106,7 @@ impl<'r, 'a> Recorded<'r, 'a> {
     }
 
     /// Ends the calls whose operations never completed.
-    pub fn finish(self) {
+    pub(crate) fn finish(self) {
         let mut clients = Vec::from_iter(self.clients.into_values());
         clients.sort();
         for client in clients {

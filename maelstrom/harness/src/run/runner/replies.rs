@@ -64,14 +64,14 @@ impl Replies {
     }
 
     /// Returns whether every kind of request that was sent has succeeded at least once.
-    pub fn has_every_kind_succeeded(&self) -> bool {
+    pub(crate) fn has_every_kind_succeeded(&self) -> bool {
         self.by_request_type.values().all(|tally| tally.has_success)
     }
 
     /// Returns a warning that proves a bug if a kind of request got broken replies and never
     /// succeeded. No fault excuses that, and neither does a small number of requests, because a
     /// correct node sends no broken reply at all.
-    pub fn never_usable(&self) -> Option<Warning> {
+    pub(crate) fn never_usable(&self) -> Option<Warning> {
         let (types, tallies): (Vec<String>, Vec<&Tally>) = self
             .by_request_type
             .iter()
@@ -90,7 +90,7 @@ impl Replies {
     /// Returns a warning that proves a bug if requests got only broken replies from `since` on. The
     /// caller has seen that the cluster did not serve its clients in that period. The warning cites
     /// the first such request of the run.
-    pub fn unusable_since(&self, since: Duration) -> Option<Warning> {
+    pub(crate) fn unusable_since(&self, since: Duration) -> Option<Warning> {
         if self.last_broken_at.is_none_or(|at| at < since) {
             return None;
         }

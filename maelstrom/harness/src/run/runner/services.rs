@@ -32,7 +32,7 @@ impl Services {
     /// # Errors
     ///
     /// Returns the text of a warning if the service does not understand the message.
-    pub fn handle(&mut self, message: &Message, net: &Net) -> Result<Json, String> {
+    pub(crate) fn handle(&mut self, message: &Message, net: &Net) -> Result<Json, String> {
         let name = net.name(message.dest);
         let request = parse_json(&message.body).map_err(|error| {
             let body = excerpt(&message.body);

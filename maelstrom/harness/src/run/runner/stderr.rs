@@ -69,7 +69,7 @@ impl StderrRecorder {
     }
 
     /// Records the lines that were added. `origin` is the time on the host's clock when the history began.
-    pub fn record(&mut self, origin: Duration, observers: &Observers<'_>) {
+    pub(crate) fn record(&mut self, origin: Duration, observers: &Observers<'_>) {
         self.setup_quota = None;
         let mut lines = std::mem::take(&mut self.pending_lines);
         for (line, next_message_id) in lines.drain(..) {

@@ -48,7 +48,7 @@ pub(super) struct Workers {
 }
 
 impl Workers {
-    pub fn new(settings: &Settings, rules: Rules) -> Workers {
+    pub(super) fn new(settings: &Settings, rules: Rules) -> Workers {
         Workers {
             all: (0..settings.concurrency)
                 .map(|thread| Worker::new(thread % settings.nodes.len(), None))
@@ -58,12 +58,12 @@ impl Workers {
     }
 
     /// Returns the history index of the invocation that a worker is executing.
-    pub fn invocation_index(&self, worker: usize) -> usize {
+    pub(super) fn invocation_index(&self, worker: usize) -> usize {
         self.all[worker].invocation_index
     }
 
     /// Returns how long a worker waits for the reply to its next request.
-    pub fn timeout(&self, worker: usize) -> Duration {
+    pub(super) fn timeout(&self, worker: usize) -> Duration {
         let task = self.all[worker].task.as_ref();
         let min_timeout = task.map_or(Duration::ZERO, |task| task.min_timeout());
         self.rules.timeout.max(min_timeout)
@@ -120,12 +120,12 @@ impl Worker {
 
 impl Runner<'_> {
     /// Returns how long the workload's clients wait for a reply.
-    pub fn request_timeout(&self) -> Duration {
+    pub(crate) fn request_timeout(&self) -> Duration {
         self.workers.rules.timeout
     }
 
     /// Starts a task on an idle extra worker for `node`, which is created if necessary.
-    pub fn begin_task(&mut self, node: usize, task: impl Task + 'static) -> Result<()> {
+    pub(crate) fn begin_task(&mut self, node: usize, task: impl Task + 'static) -> Result<()> {
         let thread_count = self.threads.len();
         let workers = &mut self.workers.all;
         let idle_worker =
@@ -148,7 +148,7 @@ impl Runner<'_> {
 
     /// Starts an operation on the worker at `worker_index`, which must be idle. A client thread's worker has the
     /// index of its thread.
-    pub fn begin_operation(
+    pub(crate) fn begin_operation(
         &mut self,
         worker_index: usize,
         at: Duration,

@@ -17,7 +17,7 @@ mod unix {
 
     /// Locks a file. The lock is released when the file is closed. Does nothing if the file system does not support
     /// locks, which is the case for some network file systems.
-    pub fn lock(file: &File) {
+    pub(crate) fn lock(file: &File) {
         let _ = flock(file, FlockOperation::NonBlockingLockExclusive);
     }
 
@@ -27,7 +27,7 @@ mod unix {
     }
 
     /// Creates a symbolic link at `link` that points to `target`.
-    pub fn link(target: &Path, link: &Path) -> io::Result<()> {
+    pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
         symlink(target, link)
     }
 }
@@ -39,13 +39,13 @@ mod stubs {
     use std::io;
     use std::path::Path;
 
-    pub fn lock(_: &File) {}
+    fn lock(_: &File) {}
 
     pub(crate) fn is_locked(_: &File) -> bool {
         false
     }
 
-    pub fn link(_: &Path, _: &Path) -> io::Result<()> {
+    fn link(_: &Path, _: &Path) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 }

@@ -167,15 +167,6 @@ impl RunDirectory {
         }
     }
 
-    /// Returns a second handle to this directory. The new handle does not hold the lock that marks the run as running.
-    pub fn reopen(&self) -> RunDirectory {
-        RunDirectory {
-            root: self.root.clone(),
-            has_linked_latest: self.has_linked_latest.clone(),
-            ..RunDirectory::open(&self.path)
-        }
-    }
-
     /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
         &self.path

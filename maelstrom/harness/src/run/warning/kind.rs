@@ -288,7 +288,7 @@ impl WarningKind {
     ];
 
     /// Returns the kind that has this [name](WarningKind::name). The file `results.json` uses these names.
-    pub fn from_name(name: &str) -> Option<WarningKind> {
+    pub(crate) fn from_name(name: &str) -> Option<WarningKind> {
         WarningKind::all().find(|kind| kind.name() == name)
     }
 
@@ -336,21 +336,6 @@ impl WarningKind {
             WarningKind::LostValues => Some(RecoveryStatus::Lost),
             _ => None,
         }
-    }
-
-    /// Returns whether Maelstrom stops reading a node's output after this kind of problem. A run that is valid under
-    /// Eddy (this test harness) would then fail under Maelstrom.
-    pub fn is_fatal_in_maelstrom(self) -> bool {
-        matches!(
-            self,
-            WarningKind::MalformedLine
-                | WarningKind::UnknownSource
-                | WarningKind::UnknownDestination
-                | WarningKind::ReplyToGoneClient
-                | WarningKind::RepeatedInitOk
-                | WarningKind::LostStartRace
-                | WarningKind::BuildToolOutput
-        )
     }
 
     /// Returns whether this kind is a violation of Maelstrom's protocol. `ReplyToGoneClient` is fatal in Maelstrom, but

@@ -16,7 +16,7 @@ pub enum RecoveryStatus {
 
 impl RecoveryStatus {
     /// Returns the status as one lowercase word.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RecoveryStatus::Recovered => "recovered",
             RecoveryStatus::Slow => "slow",

@@ -26,7 +26,7 @@ pub(super) struct Call {
 impl Call {
     /// Describes a write. The request carries the operation's value in `field`, and the reply is only an
     /// acknowledgement.
-    pub const fn write(f: &'static str, field: &'static str) -> Call {
+    pub(super) const fn write(f: &'static str, field: &'static str) -> Call {
         Call {
             f,
             field: Some(field),
@@ -35,7 +35,7 @@ impl Call {
     }
 
     /// Describes a read. The request has no fields, and the reply carries the result.
-    pub const fn read(f: &'static str, parse_result: ResultParser) -> Call {
+    pub(super) const fn read(f: &'static str, parse_result: ResultParser) -> Call {
         Call {
             f,
             field: None,
@@ -45,7 +45,7 @@ impl Call {
 
     /// Describes an operation that both sends and receives data. The request carries the operation's value in `field`,
     /// and the reply carries the result.
-    pub const fn exchange(
+    pub(super) const fn exchange(
         f: &'static str,
         field: &'static str,
         parse_result: ResultParser,
@@ -105,7 +105,7 @@ impl CallTable {
     }
 
     /// Returns the effect of an operation on a set or a counter.
-    pub fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+    pub(super) fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
         let kind = match self.find(&operation.f) {
             Some(Call { field: Some(_), .. }) => EffectKind::Write,
             Some(_) => EffectKind::Read,
@@ -115,7 +115,7 @@ impl CallTable {
     }
 
     /// Converts a request into the equivalent operation, or returns `None` if the request matches no table entry.
-    pub fn operation(&self, request: &Json) -> Option<Invocation> {
+    pub(super) fn operation(&self, request: &Json) -> Option<Invocation> {
         let call = self.find(request["type"].as_str()?)?;
         let value = match call.field {
             Some(field) => Value::from_json(request.get(field)?),

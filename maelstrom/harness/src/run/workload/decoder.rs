@@ -65,23 +65,23 @@ impl<'a> Decoder<'a> {
     }
 
     /// Returns what an entry of the history [writes and reads](Workload::effects), in order.
-    pub fn effects(self, operation: &Operation) -> Vec<Effect<'_>> {
+    pub(crate) fn effects(self, operation: &Operation) -> Vec<Effect<'_>> {
         self.definition
             .map_or_else(Vec::new, |workload| workload.effects(operation))
     }
 
     /// Returns the writes among the [effects](Decoder::effects) of an entry.
-    pub fn writes(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
+    pub(crate) fn writes(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
         self.effects(operation).into_iter().filter(Effect::is_write)
     }
 
     /// Returns the reads among the [effects](Decoder::effects) of an entry.
-    pub fn reads(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
+    pub(crate) fn reads(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
         self.effects(operation).into_iter().filter(Effect::is_read)
     }
 
     /// Returns the [operation](Workload::operation) that is equivalent to sending `request` to `node`.
-    pub fn operation(self, node: &str, request: &Json) -> Option<Invocation> {
+    pub(crate) fn operation(self, node: &str, request: &Json) -> Option<Invocation> {
         self.definition?.operation(node, request)
     }
 
@@ -119,7 +119,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Returns the names of the reply fields that hold [sets](Workload::sets).
-    pub fn sets(self) -> &'a [&'a str] {
+    pub(crate) fn sets(self) -> &'a [&'a str] {
         self.definition.map_or(&[], |workload| workload.sets())
     }
 }

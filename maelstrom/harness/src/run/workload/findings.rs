@@ -19,12 +19,12 @@ pub(super) struct AnomalyCatalog {
 }
 
 impl AnomalyCatalog {
-    pub const fn for_workload(workload: &'static str) -> AnomalyCatalog {
+    pub(super) const fn for_workload(workload: &'static str) -> AnomalyCatalog {
         AnomalyCatalog { workload }
     }
 
     /// Adds an anomaly to `findings`, with its description and examples. Does nothing if there are no examples.
-    pub fn report(&self, findings: &mut Findings, anomaly: &str, examples: Vec<Example>) {
+    pub(super) fn report(&self, findings: &mut Findings, anomaly: &str, examples: Vec<Example>) {
         let description = self
             .description(anomaly)
             .expect("every anomaly has a description");
@@ -43,7 +43,7 @@ impl AnomalyCatalog {
 
     /// Calls `report` for each name in `anomalies`, in order. `examples` maps each name to the examples of that
     /// anomaly.
-    pub fn report_all<'a>(
+    pub(super) fn report_all<'a>(
         &self,
         findings: &mut Findings,
         mut examples: BTreeMap<&'a str, Vec<Example>>,
@@ -122,7 +122,11 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub fn new(findings: &Findings, untested_reason: Option<String>, charts: Vec<Chart>) -> Report {
+    pub(super) fn new(
+        findings: &Findings,
+        untested_reason: Option<String>,
+        charts: Vec<Chart>,
+    ) -> Report {
         Report {
             findings: findings.all().to_vec(),
             contradictions: findings.contradictions().to_vec(),
@@ -132,7 +136,7 @@ impl Report {
         }
     }
 
-    pub fn verdict(&self) -> Verdict {
+    pub(super) fn verdict(&self) -> Verdict {
         if !self.findings.is_empty() {
             Verdict::Invalid
         } else if self.untested_reason.is_some() {
@@ -142,7 +146,7 @@ impl Report {
         }
     }
 
-    pub fn to_edn(&self) -> Value {
+    pub(super) fn to_edn(&self) -> Value {
         let metrics = self.metrics.iter().map(|Figure { name, value }| {
             let value = value.map_or(Value::Nil, Value::from);
             (Value::keyword(name), value)

@@ -55,7 +55,8 @@ pub use fields::{Fields, Malformed};
 #[doc(hidden)]
 pub use findings::ANOMALY_REFERENCE;
 pub use g_set::GSet;
-pub use jobs::{Capacity, Jobs, JobsAnalysis, Slow};
+use jobs::Capacity;
+pub use jobs::{Jobs, JobsAnalysis, Slow};
 pub use kafka::Kafka;
 pub(crate) use kafka::missed_commit::MissedCommit;
 pub(crate) use kafka::uncommitted_offsets::UncommittedListing;
@@ -349,7 +350,7 @@ impl Scale {
     };
 
     /// The same size as [`Scale::SMALL`], for workloads whose nodes elect a leader.
-    pub const WITH_LEADER: Scale = Scale {
+    const WITH_LEADER: Scale = Scale {
         has_leader: true,
         ..Scale::SMALL
     };

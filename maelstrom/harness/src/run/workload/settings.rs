@@ -194,7 +194,7 @@ pub struct Options(BTreeMap<String, String>);
 
 impl Options {
     /// Returns the default of each option.
-    pub fn defaults(specs: &[OptionSpec]) -> Options {
+    pub(super) fn defaults(specs: &[OptionSpec]) -> Options {
         let defaults = specs
             .iter()
             .map(|spec| (spec.name.to_string(), spec.default.clone()));

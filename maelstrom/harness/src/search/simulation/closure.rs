@@ -18,7 +18,7 @@ use super::{Reduction, Run, tally};
 use crate::tools::panics::catch_panic_quietly;
 
 /// A function that applies a reduction to a deterministic run, and executes the reduced run.
-pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
+pub(crate) type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
 
 /// The state of a single call to a test's closure. The closure may start several runs, and `reduction.run` is the index
 /// of the run to reduce.

@@ -62,7 +62,11 @@ pub(super) struct Excerpt {
 impl Witnesses {
     /// Collects the witnesses from a history. `witness_indices` holds the history indices of the witnesses, and
     /// `thread_count` is the number of client threads in the run.
-    pub fn of(history: &History, witness_indices: &[usize], thread_count: usize) -> Witnesses {
+    pub(super) fn of(
+        history: &History,
+        witness_indices: &[usize],
+        thread_count: usize,
+    ) -> Witnesses {
         let mut witnesses = Witnesses {
             operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
             faults: BTreeMap::new(),
@@ -100,7 +104,7 @@ impl Witnesses {
     /// A run has a main phase, followed by a final phase that contains operations such as the final reads.
     /// `main_phase_ops` is the number of operations in the main phase. Excerpts omit all later operations, because
     /// every trial runs the final phase anyway.
-    pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
+    pub(super) fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
         let operation_sets = self.usable_operation_sets(main_phase_ops);
         let fault_sets = self.fault_sets();
         let first_attempts = operation_sets.iter().flat_map(|operations| {

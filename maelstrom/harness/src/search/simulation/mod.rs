@@ -278,7 +278,7 @@ impl<L> Builder<L> {
 
     /// Like [`reordering`](Self::reordering), but the caller can list and control the messages in transit through the
     /// `in_flight` handle.
-    pub fn in_flight(self, in_flight: InFlight) -> Self {
+    fn in_flight(self, in_flight: InFlight) -> Self {
         let in_flight = Some(in_flight);
         Self { in_flight, ..self }
     }

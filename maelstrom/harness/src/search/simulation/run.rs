@@ -291,8 +291,7 @@ impl Run {
     }
 
     /// Returns the checker results and the history, or `None` if the run aborted.
-    #[doc(hidden)]
-    pub fn into_checked_history(self) -> Option<(Results, History)> {
+    pub(super) fn into_checked_history(self) -> Option<(Results, History)> {
         self.outcome
             .failure
             .is_none()

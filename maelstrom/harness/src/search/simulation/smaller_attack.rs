@@ -41,7 +41,7 @@ pub(super) struct RecordedAttack {
 impl RecordedAttack {
     /// Returns the attack of a run, or `None` if the run had no adversary. `failure_indices` holds the indices of the
     /// history entries that demonstrate the failure.
-    pub fn of(run: &Run, failure_indices: &[usize]) -> Option<RecordedAttack> {
+    pub(super) fn of(run: &Run, failure_indices: &[usize]) -> Option<RecordedAttack> {
         let history = run.history();
         let moves = &run.outcome.moves;
         let invocations = failure_indices.iter().filter_map(|index| {
@@ -69,22 +69,22 @@ impl RecordedAttack {
         })
     }
 
-    pub fn move_count(&self) -> usize {
+    pub(super) fn move_count(&self) -> usize {
         self.moves.len()
     }
 
-    pub fn all_moves(&self) -> Kept {
+    pub(super) fn all_moves(&self) -> Kept {
         self.select_moves(|_| true)
     }
 
     /// Returns all moves from the start of the attack through round `failure_round + extra_rounds`. A replay with these
     /// moves matches the original run until the end of that round.
-    pub fn moves_through_failure_round(&self, extra_rounds: u64) -> Kept {
+    pub(super) fn moves_through_failure_round(&self, extra_rounds: u64) -> Kept {
         self.select_moves(|id| id.round() <= self.failure_round + extra_rounds)
     }
 
     /// Returns a random subset of the moves.
-    pub fn sample_moves(&self, rng: &mut ChaCha8Rng) -> Kept {
+    pub(super) fn sample_moves(&self, rng: &mut ChaCha8Rng) -> Kept {
         let rounds: BTreeSet<u64> = self.moves.iter().map(|id| id.round()).collect();
         // Round 0 prepares the attack, so it is always kept.
         let rounds: Vec<u64> = rounds.into_iter().filter(|round| *round > 0).collect();

@@ -40,7 +40,7 @@ const DUMP_BYTES_MAX: usize = 2 << 20;
 
 /// A runtime that can list its threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Runtime {
+pub(crate) enum Runtime {
     /// Go, which prints its goroutines on `SIGQUIT`.
     Go,
     /// Python, which prints its threads and tasks on `SIGABRT`.
@@ -106,7 +106,7 @@ pub struct Dump {
 
 /// A thread that was not waiting for anything.
 #[derive(Clone, Copy, Debug)]
-pub struct RunningThread {
+pub(crate) struct RunningThread {
     /// The kernel's ID of the thread.
     pub id: i32,
     /// An address in its stack.
@@ -115,7 +115,7 @@ pub struct RunningThread {
 
 impl Dump {
     /// Creates an empty dump.
-    pub fn new(runtime: Runtime, program: PathBuf) -> Dump {
+    pub(crate) fn new(runtime: Runtime, program: PathBuf) -> Dump {
         Dump {
             runtime,
             program,
@@ -174,7 +174,7 @@ impl Dump {
     }
 
     /// Returns whether the node has printed at least the start of a dump.
-    pub fn has_begun(&self) -> bool {
+    pub(crate) fn has_begun(&self) -> bool {
         self.has_begun
     }
 

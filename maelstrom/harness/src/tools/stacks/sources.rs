@@ -21,7 +21,7 @@ pub(super) struct Sources {
 }
 
 impl Sources {
-    pub fn of(runtime: Runtime, program: &Path) -> Sources {
+    pub(super) fn of(runtime: Runtime, program: &Path) -> Sources {
         let program = fs::canonicalize(program).unwrap_or_else(|_| program.to_owned());
         let directories = program.ancestors().skip(1).map(Path::to_owned);
         let is_compiled = matches!(runtime, Runtime::Go | Runtime::Glomers | Runtime::Native);
@@ -37,7 +37,7 @@ impl Sources {
     }
 
     /// Returns a frame with its source line.
-    pub fn frame(&mut self, file: &str, line: usize, function: &str) -> Frame {
+    pub(super) fn frame(&mut self, file: &str, line: usize, function: &str) -> Frame {
         if !self.files.contains_key(file) {
             self.files.insert(file.to_owned(), self.read(file));
         }

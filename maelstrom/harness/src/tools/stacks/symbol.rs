@@ -61,7 +61,7 @@ pub(super) fn parse_location(text: &str) -> Option<(&str, usize)> {
 
 impl Symbol<'_> {
     /// Returns whether the user wrote this code.
-    pub fn is_users(&self, runtime: OurRuntime<'_>) -> bool {
+    pub(super) fn is_users(&self, runtime: OurRuntime<'_>) -> bool {
         // Our runtime implements this trait for the node's type.
         if self.is_in_shared_library || self.name.contains("RawNode") {
             return false;
@@ -84,7 +84,7 @@ impl Symbol<'_> {
     }
 
     /// Returns the frame, if its line is known.
-    pub fn frame(&self, sources: &mut Sources) -> Option<Frame> {
+    pub(super) fn frame(&self, sources: &mut Sources) -> Option<Frame> {
         // Line 0 stands for code that the optimizer has merged from several lines.
         let (file, line) = self.location.filter(|(_, line)| *line > 0)?;
         Some(sources.frame(file.trim_start_matches("./"), line, &self.function()))
@@ -92,7 +92,7 @@ impl Symbol<'_> {
 
     /// Shortens `<kafka::Node<T> as glomers::Node>::handle::{{closure}}::h0123456789abcdef` to `kafka::Node::handle`.
     /// The result is empty for a name like `{async_fn#0}`.
-    pub fn function(&self) -> String {
+    pub(super) fn function(&self) -> String {
         let name = match self.name.strip_prefix('<') {
             Some(qualified) => {
                 let qualified = without_brackets(qualified);

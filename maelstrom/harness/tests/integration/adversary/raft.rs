@@ -10,7 +10,7 @@ const TICK_INTERVAL: Duration = Duration::from_millis(10);
 const MAX_ENTRIES_PER_APPEND: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flaw {
+pub(super) enum Flaw {
     /// The leader answers reads from its own state, without confirming that it is still the leader.
     LocalRead,
     /// The leader answers reads from its own state while it holds a lease. The lease lasts too long, because it starts
@@ -42,21 +42,21 @@ pub enum Flaw {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Operation {
+enum Operation {
     Read { key: u64 },
     Write { key: u64, value: u64 },
     Cas { key: u64, from: u64, to: u64 },
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Entry {
+struct Entry {
     term: u64,
     operation: Operation,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Message {
+pub(super) enum Message {
     /// A vote request. `last` holds the term and the index of the candidate's last log entry.
     Vote {
         last: (u64, usize),
@@ -74,7 +74,7 @@ pub enum Message {
 }
 
 #[derive(Serialize, Deserialize)]
-pub struct Append {
+pub(super) struct Append {
     /// The term and the index of the entry that precedes `entries`.
     previous: (u64, usize),
     entries: Vec<Entry>,
@@ -83,7 +83,7 @@ pub struct Append {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(super) enum Request {
     Read { key: u64 },
     Write { key: u64, value: u64 },
     Cas { key: u64, from: u64, to: u64 },
@@ -124,10 +124,10 @@ struct State {
     acknowledged_at: BTreeMap<String, Instant>,
 }
 
-pub struct Raft(RefCell<State>);
+pub(super) struct Raft(RefCell<State>);
 
 impl Raft {
-    pub fn new(flaw: Option<Flaw>) -> Raft {
+    pub(super) fn new(flaw: Option<Flaw>) -> Raft {
         Raft(RefCell::new(State {
             flaw,
             ..State::default()

@@ -155,7 +155,7 @@ impl Node for Broker {
     }
 }
 
-pub fn run(simulation: Simulation, has_bug: bool) {
+pub(super) fn run(simulation: Simulation, has_bug: bool) {
     let is_n2_in_sync = Rc::default();
     let make_node = move |_: &Context| Broker {
         commits_whole_log: has_bug,

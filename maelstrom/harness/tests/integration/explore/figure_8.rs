@@ -140,7 +140,7 @@ impl Node for Server {
 }
 
 /// Runs the scenario, and panics if the checker finds an anomaly. `has_bug` selects the buggy version.
-pub fn run(simulation: Simulation, has_bug: bool) {
+pub(super) fn run(simulation: Simulation, has_bug: bool) {
     let make_node = move |_: &Context| Server {
         appends_no_op: !has_bug,
         term: Cell::default(),

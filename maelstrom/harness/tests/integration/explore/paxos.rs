@@ -124,7 +124,7 @@ impl Node for Paxos {
 }
 
 /// Runs two competing writes, and asserts that at most one succeeds. `is_buggy` selects the buggy version.
-pub fn run(simulation: Simulation, is_buggy: bool) {
+pub(super) fn run(simulation: Simulation, is_buggy: bool) {
     let disks: [Rc<RefCell<Acceptor>>; 3] = Default::default();
     let make_node = move |cx: &Context| {
         let node_index = cx.nodes().iter().position(|node| **node == *cx.id());

@@ -109,7 +109,7 @@ impl Node for Register {
 
 /// Runs one writer and two readers, and asserts that the history is linearizable. If `is_broken` is true, reads skip
 /// the write-back.
-pub fn run(simulation: Simulation, is_broken: bool) {
+pub(super) fn run(simulation: Simulation, is_broken: bool) {
     let make_node = move |_: &Context| Register {
         writes_back: !is_broken,
         version: RefCell::default(),

@@ -19,7 +19,7 @@ use crate::suite::{Mutant, MutantSuite};
 use node::{Counter, CounterNode};
 
 /// Each `flaw` completes the phrase "nodes that ...".
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::GCounter,
     run::<Correct>,
     &[

@@ -4,20 +4,20 @@ use glomers::prelude::*;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(super) enum Request {
     Add { delta: u64 },
     Read,
 }
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(super) enum Reply {
     AddOk {},
     ReadOk { value: u128 },
 }
 
 /// The part of a node that differs between mutants: how it updates and reads the sum.
-pub trait Counter: 'static {
+pub(super) trait Counter: 'static {
     /// Adds to the counter.
     async fn add(&self, delta: u64, cx: &Context) -> Result<()>;
 
@@ -29,7 +29,7 @@ pub trait Counter: 'static {
 }
 
 /// A counter node that delegates to a [`Counter`].
-pub struct CounterNode<C>(pub C);
+pub(super) struct CounterNode<C>(pub C);
 
 impl<C: Counter> Node for CounterNode<C> {
     type Request = Request;

@@ -20,7 +20,7 @@ use storage::*;
 type Log = Vec<Value>;
 
 /// The correct store and its mutants. Each `flaw` completes the phrase "nodes that ...".
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::Kafka,
     run::<Correct>,
     &[

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 use super::{Correct, LogStore};
 
 /// A way to corrupt the result of a poll.
-pub trait Distortion: Default + 'static {
+trait Distortion: Default + 'static {
     /// On average, one in this many nonempty results is corrupted.
     const ONE_IN: u32;
 
@@ -16,7 +16,7 @@ pub trait Distortion: Default + 'static {
 
 /// A correct store, except that `D` corrupts some poll results.
 #[derive(Default)]
-pub struct DistortedPolls<D>(D);
+pub(super) struct DistortedPolls<D>(D);
 
 impl<D: Distortion> LogStore for DistortedPolls<D> {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
@@ -30,7 +30,7 @@ impl<D: Distortion> LogStore for DistortedPolls<D> {
 
 /// Leaves out the first message.
 #[derive(Default)]
-pub struct SkipsFirstMessage;
+pub(super) struct SkipsFirstMessage;
 
 impl Distortion for SkipsFirstMessage {
     const ONE_IN: u32 = 50;
@@ -42,7 +42,7 @@ impl Distortion for SkipsFirstMessage {
 
 /// Leaves out a message in the middle.
 #[derive(Default)]
-pub struct SkipsMiddleMessage;
+pub(super) struct SkipsMiddleMessage;
 
 impl Distortion for SkipsMiddleMessage {
     const ONE_IN: u32 = 50;
@@ -56,7 +56,7 @@ impl Distortion for SkipsMiddleMessage {
 
 /// Returns messages in the wrong order.
 #[derive(Default)]
-pub struct ReversesMessages;
+pub(super) struct ReversesMessages;
 
 impl Distortion for ReversesMessages {
     const ONE_IN: u32 = 50;
@@ -68,7 +68,7 @@ impl Distortion for ReversesMessages {
 
 /// Never returns the newest message.
 #[derive(Default)]
-pub struct HidesNewestMessage;
+pub(super) struct HidesNewestMessage;
 
 impl Distortion for HidesNewestMessage {
     const ONE_IN: u32 = 1;
@@ -80,7 +80,7 @@ impl Distortion for HidesNewestMessage {
 
 /// Makes every poll on node `n1` return no messages, as if `n1` never received the other nodes' writes.
 #[derive(Default)]
-pub struct EmptyPollsOnOneNode;
+pub(super) struct EmptyPollsOnOneNode;
 
 impl LogStore for EmptyPollsOnOneNode {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
@@ -93,7 +93,7 @@ impl LogStore for EmptyPollsOnOneNode {
 
 /// Occasionally starts a poll one offset too early, and so returns a message that the client has already seen.
 #[derive(Default)]
-pub struct RereadsMessages;
+pub(super) struct RereadsMessages;
 
 impl LogStore for RereadsMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
@@ -104,7 +104,7 @@ impl LogStore for RereadsMessages {
 
 /// Occasionally guesses the next message, and returns it before any client has sent it.
 #[derive(Default)]
-pub struct ReturnsUnsentMessages;
+pub(super) struct ReturnsUnsentMessages;
 
 impl LogStore for ReturnsUnsentMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {

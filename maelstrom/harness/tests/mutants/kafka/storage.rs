@@ -14,7 +14,7 @@ use super::{Correct, Log, LogStore};
 
 /// Loses one message in a hundred, but still acknowledges it. The lost message leaves a gap in the log.
 #[derive(Default)]
-pub struct LosesOneInAHundred;
+pub(super) struct LosesOneInAHundred;
 
 impl LogStore for LosesOneInAHundred {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
@@ -32,7 +32,7 @@ impl LogStore for LosesOneInAHundred {
 
 /// Retries a send after a timeout, although the first attempt may have succeeded. The message can then be stored twice.
 #[derive(Default)]
-pub struct RetriesSends;
+pub(super) struct RetriesSends;
 
 impl LogStore for RetriesSends {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
@@ -49,7 +49,7 @@ impl LogStore for RetriesSends {
 
 /// Reports a definite failure when a send times out, although the send may still succeed.
 #[derive(Default)]
-pub struct ReportsFalseFailures;
+pub(super) struct ReportsFalseFailures;
 
 impl LogStore for ReportsFalseFailures {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
@@ -61,7 +61,7 @@ impl LogStore for ReportsFalseFailures {
 /// Keeps the logs in the memory of the *primary*, which is the first node. The other nodes forward every request to the
 /// primary.
 #[derive(Clone, Default)]
-pub struct InMemoryStore(Rc<RefCell<BTreeMap<String, Log>>>);
+pub(super) struct InMemoryStore(Rc<RefCell<BTreeMap<String, Log>>>);
 
 impl InMemoryStore {
     fn append(&self, key: &str, msg: Value) -> usize {
@@ -124,7 +124,7 @@ impl LogStore for InMemoryStore {
 
 /// Acknowledges a message as soon as it is in the primary's memory, and persists it to lin-kv only later.
 #[derive(Default)]
-pub struct AcknowledgesEarly(InMemoryStore);
+pub(super) struct AcknowledgesEarly(InMemoryStore);
 
 impl AcknowledgesEarly {
     /// Loads the log of `key` from lin-kv if that log is not in memory yet.

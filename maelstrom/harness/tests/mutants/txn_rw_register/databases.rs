@@ -11,7 +11,7 @@ use super::{Database, MicroOp, Registers, execute_buffered, last_write_per_key, 
 
 /// Executes transactions serially, which is correct.
 #[derive(Default)]
-pub struct Serial(RefCell<Registers>);
+pub(super) struct Serial(RefCell<Registers>);
 
 impl Database for Serial {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -26,7 +26,7 @@ impl Database for Serial {
 /// Makes writes visible before their transaction commits. On average, one in five transactions then aborts and undoes
 /// its writes.
 #[derive(Default)]
-pub struct RollsBack(RefCell<Registers>);
+pub(super) struct RollsBack(RefCell<Registers>);
 
 impl Database for RollsBack {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -52,7 +52,7 @@ impl Database for RollsBack {
 
 /// Makes each write visible immediately, so that other transactions can see a transaction's intermediate state.
 #[derive(Default)]
-pub struct WritesInPlace(RefCell<Registers>);
+pub(super) struct WritesInPlace(RefCell<Registers>);
 
 impl Database for WritesInPlace {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -71,7 +71,7 @@ impl Database for WritesInPlace {
 
 /// Applies all of a transaction's writes at once, and performs the reads afterward.
 #[derive(Default)]
-pub struct WritesBeforeReading(RefCell<Registers>);
+pub(super) struct WritesBeforeReading(RefCell<Registers>);
 
 impl Database for WritesBeforeReading {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -90,7 +90,7 @@ impl Database for WritesBeforeReading {
 /// the only anomaly that the checker can detect under the read-uncommitted model. The reason is that reading a register
 /// reveals little about the order of the writes.
 #[derive(Default)]
-pub struct ReadsPendingWrites {
+pub(super) struct ReadsPendingWrites {
     next_txn_id: Cell<u64>,
     pending_writes: RefCell<BTreeMap<u64, Registers>>,
     registers: RefCell<Registers>,
@@ -118,7 +118,7 @@ impl Database for ReadsPendingWrites {
 
 /// Hides a transaction's writes from its own reads.
 #[derive(Default)]
-pub struct IgnoresOwnWrites(RefCell<Registers>);
+pub(super) struct IgnoresOwnWrites(RefCell<Registers>);
 
 impl Database for IgnoresOwnWrites {
     async fn execute(&self, txn: &mut [MicroOp], _: &Context) -> Result<()> {
@@ -134,7 +134,7 @@ impl Database for IgnoresOwnWrites {
 /// Implements read committed. A transaction reads a register's latest committed value when it first accesses the
 /// register, and caches that value. It applies all its writes at the end.
 #[derive(Default)]
-pub struct ReadCommitted(RefCell<Registers>);
+pub(super) struct ReadCommitted(RefCell<Registers>);
 
 impl Database for ReadCommitted {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -163,7 +163,7 @@ impl Database for ReadCommitted {
 
 /// Reads from a snapshot, and commits without checking for conflicting writes.
 #[derive(Default)]
-pub struct NoConflictCheck(RefCell<Registers>);
+pub(super) struct NoConflictCheck(RefCell<Registers>);
 
 impl Database for NoConflictCheck {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
@@ -177,7 +177,7 @@ impl Database for NoConflictCheck {
 
 /// Implements snapshot isolation. If two concurrent transactions write the same register, the first to commit wins.
 #[derive(Default)]
-pub struct SnapshotIsolation {
+pub(super) struct SnapshotIsolation {
     registers: RefCell<Registers>,
     /// The number of writes to each register so far.
     versions: RefCell<BTreeMap<i64, u64>>,
@@ -206,7 +206,7 @@ impl Database for SnapshotIsolation {
 
 /// Serves read-only transactions from a replica that is refreshed only once every 20 transactions.
 #[derive(Default)]
-pub struct StaleReplica {
+pub(super) struct StaleReplica {
     registers: RefCell<Registers>,
     replica: RefCell<Registers>,
     txn_count: Cell<u64>,

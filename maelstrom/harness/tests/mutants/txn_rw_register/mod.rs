@@ -20,7 +20,7 @@ use crate::suite::{Mutant, MutantSuite};
 
 /// The correct version of the database (`Serial`), followed by its mutants. Each `flaw` completes the phrase "nodes
 /// that ...".
-pub static SUITE: MutantSuite = MutantSuite::new(
+pub(crate) static SUITE: MutantSuite = MutantSuite::new(
     &workload::TxnRwRegister,
     |profile, seed| run::<Serial>("strict-serializable", profile, seed),
     &[

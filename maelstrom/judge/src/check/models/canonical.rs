@@ -55,7 +55,7 @@ pub(super) struct OperationSplitter<'a> {
 impl OperationSplitter<'_> {
     /// Returns the key of an operation. Returns `Some(Cell::ABSENT)` if the file does not use keys
     /// at all. Returns `None` if the file uses keys, but this operation has no key.
-    pub fn key(&self, pair: &OperationPair<'_>) -> Option<Cell> {
+    pub(super) fn key(&self, pair: &OperationPair<'_>) -> Option<Cell> {
         let key = match self.conventions.keys {
             Keys::None => return Some(Cell::ABSENT),
             Keys::Field => pair.field_value(self.conventions.key_field, self.transcript),
@@ -77,7 +77,7 @@ impl OperationSplitter<'_> {
     }
 
     /// Returns the argument without the key. Some clients record the argument only in the completion.
-    pub fn argument(&self, pair: &OperationPair<'_>) -> Cell {
+    pub(super) fn argument(&self, pair: &OperationPair<'_>) -> Cell {
         let is_argument_in_completion = matches!(pair.role, Role::Update | Role::Cas)
             && pair.invocation.value.is_nil_or_absent()
             && self.conventions.stats[pair.function].is_argument_in_completion();
@@ -94,7 +94,7 @@ impl OperationSplitter<'_> {
     }
 
     /// Returns the response without the key. Many clients repeat the key in the response.
-    pub fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
+    pub(super) fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
         let cells = &self.transcript.cells;
         let response = pair.completion.value;
         if pair.role == Role::Query && pair.completion.found_nothing {
@@ -111,7 +111,7 @@ impl OperationSplitter<'_> {
     }
 
     /// Returns whether the response to an update merely echoes the argument.
-    pub fn is_echo(&self, pair: &OperationPair<'_>, response: Cell) -> bool {
+    pub(super) fn is_echo(&self, pair: &OperationPair<'_>, response: Cell) -> bool {
         let argument = match pair.role {
             Role::Lock if pair.is_value_a_response(self.transcript) => return false,
             Role::Lock => pair.invocation.value,
@@ -121,7 +121,7 @@ impl OperationSplitter<'_> {
     }
 
     /// Converts an operation to a `Call`. `key` identifies the object on which the operation acts.
-    pub fn build_call(
+    pub(super) fn build_call(
         &self,
         pair: &OperationPair<'_>,
         key: Cell,

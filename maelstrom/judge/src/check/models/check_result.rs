@@ -91,7 +91,7 @@ pub(super) struct WithRemarks<A: ?Sized> {
 }
 
 impl<A: ?Sized> WithRemarks<A> {
-    pub fn new(remarks: Vec<String>, analysis: Box<A>) -> WithRemarks<A> {
+    pub(super) fn new(remarks: Vec<String>, analysis: Box<A>) -> WithRemarks<A> {
         WithRemarks { remarks, analysis }
     }
 }

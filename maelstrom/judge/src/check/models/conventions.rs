@@ -129,7 +129,7 @@ pub(super) struct FunctionStats {
 impl FunctionStats {
     /// Returns whether the file records this function's arguments only in completions. This is
     /// assumed if no invocation holds more than a key, but some completion holds a value.
-    pub fn is_argument_in_completion(&self) -> bool {
+    pub(super) fn is_argument_in_completion(&self) -> bool {
         self.arguments.has_only(&[Shape::Nothing, Shape::OnlyKey])
             && !self.responses.has_only(&[Shape::Nothing])
     }
@@ -152,7 +152,7 @@ impl Conventions {
     /// Infers the conventions from all operations of a file. `keys` says where the keys are, if the
     /// caller already knows. Whenever this function has to guess, it appends a note for the user to
     /// `notes`.
-    pub fn infer(
+    pub(super) fn infer(
         transcript: &Transcript,
         paired_operations: &PairedOperations,
         keys: Option<Keys>,
@@ -216,7 +216,7 @@ impl Conventions {
 
     /// Returns the command-line options that reproduce these conventions. `has_nonstandard_keys` is
     /// true if the file records keys differently from Jepsen.
-    pub fn cli_options(
+    pub(super) fn cli_options(
         &self,
         transcript: &Transcript,
         paired_operations: &PairedOperations,
@@ -271,7 +271,11 @@ impl Conventions {
     /// Returns the outer key of an operation that has two keys, or `None` for any other operation.
     /// The *inner* key is part of the operation's value. The *outer* key is in a separate field,
     /// which the user has declared to be a key field.
-    pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
+    pub(super) fn outer_key(
+        &self,
+        pair: &OperationPair<'_>,
+        transcript: &Transcript,
+    ) -> Option<Cell> {
         if self.keys != Keys::Value || self.key_field != Field::Key {
             return None;
         }

@@ -86,7 +86,7 @@ pub(super) struct OperationPair<'t> {
 impl OperationPair<'_> {
     /// Returns the value of `field` in the invocation. If the invocation lacks that field, returns
     /// its value in the completion.
-    pub fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
+    pub(super) fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
         match transcript.field_value(self.invocation, field) {
             Cell::ABSENT => transcript.field_value(self.completion, field),
             value => value,
@@ -95,7 +95,7 @@ impl OperationPair<'_> {
 
     /// Returns whether the operation has just one value, and that value is a response. Some files
     /// record only one value per operation, which can be either the argument or the response.
-    pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
+    pub(super) fn is_value_a_response(&self, transcript: &Transcript) -> bool {
         if !self.invocation.has_single_value {
             return false;
         }
@@ -168,7 +168,7 @@ impl PairedOperations {
     }
 
     /// Returns the operations in invocation order.
-    pub fn pairs<'t>(
+    pub(super) fn pairs<'t>(
         &'t self,
         transcript: &'t Transcript,
     ) -> impl Iterator<Item = OperationPair<'t>> + Clone {
@@ -277,7 +277,7 @@ impl CallsByKey {
 
 impl<'t> Objects<'t> {
     /// Groups the operations of a transcript by object.
-    pub fn new(
+    pub(super) fn new(
         transcript: &'t Transcript,
         model: &NamedModel,
         options: &Options<'_>,
@@ -340,12 +340,12 @@ impl<'t> Objects<'t> {
     }
 
     /// Returns the number of objects.
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.calls.len()
     }
 
     /// Returns the object with this index.
-    pub fn get(&self, index: usize) -> Object<'_> {
+    pub(super) fn get(&self, index: usize) -> Object<'_> {
         let (key, calls) = &self.calls[index];
         Object {
             objects: self,
@@ -357,19 +357,19 @@ impl<'t> Objects<'t> {
 
 impl Object<'_> {
     /// Returns the key, or `None` if the file has no keys.
-    pub fn key(&self) -> Option<Value> {
+    pub(super) fn key(&self) -> Option<Value> {
         (!self.key.is_absent()).then(|| self.objects.transcript.cells.value(self.key))
     }
 
     /// Returns the role of a call's function, which determines how to interpret the argument and
     /// the response.
-    pub fn role(&self, call: &Call) -> Role {
+    pub(super) fn role(&self, call: &Call) -> Role {
         self.objects.functions[usize::from(call.function)].role
     }
 
     /// Returns the object's *attempts* in invocation order. An attempt is an operation that
     /// succeeded or whose outcome is unknown.
-    pub fn attempts(&self) -> Vec<Attempt> {
+    pub(super) fn attempts(&self) -> Vec<Attempt> {
         let Objects {
             transcript,
             functions,
@@ -399,12 +399,12 @@ impl Object<'_> {
     }
 
     /// Returns all operations on the object, in canonical form.
-    pub fn history(&self) -> History {
+    pub(super) fn history(&self) -> History {
         self.history_with_mapped_values(|value| value)
     }
 
     /// Like `history`, but applies `map_value` to each operation's value.
-    pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
+    pub(super) fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
         let transcript = &self.objects.transcript;
         let functions = self.objects.functions;
         let mut entries = Vec::with_capacity(2 * self.calls.len());

@@ -7,7 +7,7 @@ use eddy_checkers::history::Process;
 
 /// A function of a model, such as `read` or `enqueue`.
 #[derive(Clone, Copy, Debug)]
-pub struct Function {
+pub(super) struct Function {
     /// The canonical name, which the checkers use.
     pub name: &'static str,
     /// How the function's argument and response are interpreted.
@@ -20,14 +20,14 @@ pub struct Function {
 impl Function {
     /// Returns whether the function removes an element from a collection. Such a function may find
     /// the collection empty.
-    pub fn is_removal(&self) -> bool {
+    pub(super) fn is_removal(&self) -> bool {
         matches!(self.name, "dequeue" | "pop")
     }
 }
 
 /// How the argument and the response of a function are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub(super) enum Role {
     /// A function that takes no argument, so only its response matters. Reads are queries, and so
     /// are removals such as `dequeue`.
     Query,
@@ -90,7 +90,7 @@ impl Attempt {
     /// Formats the operation for the explanation of an anomaly, as in
     /// `process 2: dequeue 5 (from operation 3 to 8)`. The numbers 3 and 8 are the history indices
     /// of the invocation and the completion.
-    pub fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let response = self.result.as_ref().filter(|result| !result.is_nil());
         let value = truncate_for_display(match response.unwrap_or(&self.argument) {
             Value::Nil => String::new(),

@@ -163,7 +163,7 @@ fn query_responses_to_interpret(
 
 impl ResponseMeanings {
     /// Interprets all responses of a file.
-    pub fn new(
+    pub(super) fn new(
         transcript: &mut Cow<'_, Transcript>,
         paired_operations: &PairedOperations,
         conventions: &Conventions,
@@ -540,7 +540,7 @@ impl ResponseMeanings {
 
     /// Returns the value that a query response represents, which is `nil` if nothing was found.
     /// Returns `None` if the response does not show the value, for example because it is an error.
-    pub fn query_result(&self, answer: Cell) -> Option<Cell> {
+    pub(super) fn query_result(&self, answer: Cell) -> Option<Cell> {
         if self.results.is_empty() {
             Some(answer)
         } else {

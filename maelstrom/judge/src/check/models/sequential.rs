@@ -58,7 +58,7 @@ pub(super) struct StringStore {
 }
 
 impl StringStore {
-    pub fn new(initial: &Value) -> StringStore {
+    pub(super) fn new(initial: &Value) -> StringStore {
         StringStore {
             initial: to_text(initial),
         }

@@ -50,7 +50,7 @@ pub(super) struct WeakerModelCheck<'a> {
 
 impl WeakerModelCheck<'_> {
     /// Checks every requested consistency model, and returns the worst result.
-    pub fn check(self) -> Box<dyn Analysis> {
+    pub(super) fn check(self) -> Box<dyn Analysis> {
         self.options
             .consistency
             .iter()

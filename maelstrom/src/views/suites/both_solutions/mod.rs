@@ -74,7 +74,7 @@ impl<'a> Row<'a> {
 }
 
 /// Returns a line that says how a suite has ended, for a harness on which the table takes minutes.
-pub fn progress_line(result: &SuiteResult) -> String {
+pub(crate) fn progress_line(result: &SuiteResult) -> String {
     format!("{}: {}", full_name(result), result.outcome_label())
 }
 
@@ -93,7 +93,7 @@ fn solution_name(result: &SuiteResult) -> &'static str {
 
 /// Returns a legend, a table for each program and the outcome, in `width` columns. `results` are those of `jobs`.
 /// With `follows_details`, the legend leaves out what [`details`] has already shown, and does not point to `-v`.
-pub fn to_text(
+pub(crate) fn to_text(
     jobs: &[Job],
     results: &[SuiteResult],
     width: usize,
@@ -318,7 +318,7 @@ fn success(rows: &[Row<'_>]) -> String {
 
 /// Returns what `-v` adds: every result with its goals and notes, the conditions of each suite, and the slowest
 /// values.
-pub fn details(jobs: &[Job], results: &[SuiteResult]) -> String {
+pub(crate) fn details(jobs: &[Job], results: &[SuiteResult]) -> String {
     let mut conditions: Vec<String> = jobs
         .iter()
         .filter(|job| !job.suite.is_beside_hardened)
@@ -335,7 +335,7 @@ pub fn details(jobs: &[Job], results: &[SuiteResult]) -> String {
 
 /// Returns the last lines, which say where the results are, what to read, and how to test one's own
 /// node.
-pub fn links(results: &[SuiteResult], json: &Path, is_verbose: bool) -> String {
+pub(crate) fn links(results: &[SuiteResult], json: &Path, is_verbose: bool) -> String {
     let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
     let suite = &featured.suite;
     let report = [featured]

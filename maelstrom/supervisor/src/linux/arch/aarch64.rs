@@ -12,41 +12,41 @@ use super::{FUNCTION_SIZE, LegacyCall, WALL_CLOCK_MASK};
 use crate::platform::clock;
 use crate::platform::kernel::tracee::Tracee;
 
-pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
+pub(crate) const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
 /// The address of the shared memory in every guest process.
 ///
 /// The region does not fit below the program's code, because Go places its code only 64 KiB into the address space. The
 /// chosen address is above the JVM's compressed heap, and below both Go's heap and the shadow memory of
 /// AddressSanitizer. The address is valid in a 39-bit address space and with any page size.
-pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
+pub(crate) const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
 /// Whether every kernel version can trap reads of the CPU's timestamp counter by raising `SIGSEGV`. On aarch64, this
 /// requires Linux 6.12 or later.
-pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
+pub(crate) const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
 /// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. The only such bit is `HWCAP2_RNG`, which
 /// advertises the random number instruction `rndr`. The supervisor cannot trap that instruction to make it
 /// deterministic.
-pub const HIDDEN_HWCAP2: u64 = 1 << 16;
+pub(crate) const HIDDEN_HWCAP2: u64 = 1 << 16;
 
-pub const FSTATAT: Sysno = Sysno::fstatat;
+pub(crate) const FSTATAT: Sysno = Sysno::fstatat;
 
 /// The architecture-specific system calls that go straight to the kernel, without a ptrace stop.
-pub const UNTRACED: &[Sysno] = &[];
+pub(crate) const UNTRACED: &[Sysno] = &[];
 
 /// `brk #0`: stops the thread with `SIGTRAP`.
-pub const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
+pub(crate) const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
 
 /// `svc #0; brk #0`: performs one system call and stops.
-pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
+pub(crate) const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 
 /// The machine code that replaces libstdc++'s source of random numbers. No replacement is needed on aarch64, where
 /// libstdc++ gets its random numbers from the kernel.
-pub const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = None;
+pub(crate) const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = None;
 
 /// The vDSO functions that the assembly code below replaces. The replacements are defined in this order.
-pub const VDSO_FUNCTIONS: [&str; 3] = [
+pub(crate) const VDSO_FUNCTIONS: [&str; 3] = [
     "__kernel_clock_gettime",
     "__kernel_gettimeofday",
     "__kernel_getrandom",
@@ -108,7 +108,7 @@ std::arch::global_asm!(
 
 /// Returns machine code that jumps to the replacement function in the shared memory. `index` is the function's position
 /// in [`VDSO_FUNCTIONS`].
-pub fn jump_to_shared(index: usize) -> Vec<u8> {
+pub(crate) fn jump_to_shared(index: usize) -> Vec<u8> {
     let high = (SHARED_ADDRESS >> 32) as u32;
     let low = (index * FUNCTION_SIZE) as u32;
     let instructions = [
@@ -123,12 +123,12 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
 /// Always returns `None` on aarch64. On x86-64, this returns a patch that replaces a system call in Go's runtime with a
 /// call to a faster function. On aarch64 no such patch is possible, because Go's `runtime.futex` has no stack frame and
 /// so cannot call another function.
-pub fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
+pub(crate) fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
 
 /// Always returns `None`, because aarch64 has no legacy system calls such as `poll` or `alarm`.
-pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
+pub(crate) fn legacy_call(_: Sysno) -> Option<LegacyCall> {
     None
 }
 
@@ -138,7 +138,7 @@ pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
 /// entry/exit flag instead, and ignores writes to `x7`. If the registers were read at such a stop, do not write them
 /// back at another kind of stop. Doing so would overwrite the real `x7` with the flag.
 #[derive(Clone, Copy)]
-pub struct Registers {
+pub(crate) struct Registers {
     /// The register set `NT_PRSTATUS`.
     pub general: libc::user_regs_struct,
     /// If true, the kernel is told that the thread is not in a system call. The kernel then neither executes nor
@@ -149,7 +149,7 @@ pub struct Registers {
 impl Registers {
     /// Returns `(ID, value)` for an extra ptrace register set, which must be written along with the general registers.
     /// On aarch64, the value is the system call number, or -1 for no call.
-    pub fn extra_register_set(&self) -> Option<(i32, i32)> {
+    pub(crate) fn extra_register_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
         } else {
@@ -169,41 +169,41 @@ impl Registers {
         })
     }
 
-    pub fn result(&self) -> i64 {
+    pub(crate) fn result(&self) -> i64 {
         self.general.regs[0] as i64
     }
 
-    pub fn instruction_pointer(&self) -> u64 {
+    pub(crate) fn instruction_pointer(&self) -> u64 {
         self.general.pc
     }
 
-    pub fn stack_pointer(&self) -> u64 {
+    pub(crate) fn stack_pointer(&self) -> u64 {
         self.general.sp
     }
 
-    pub fn frame_pointer(&self) -> u64 {
+    pub(crate) fn frame_pointer(&self) -> u64 {
         self.general.regs[29]
     }
 
     /// Returns the address of the [`TRAP`] that has just stopped the thread.
-    pub fn trap_address(&self) -> u64 {
+    pub(crate) fn trap_address(&self) -> u64 {
         self.general.pc
     }
 
     /// Returns the return address of a function. The thread must be at the function's first instruction.
-    pub fn return_address(&self, _: Tracee) -> io::Result<u64> {
+    pub(crate) fn return_address(&self, _: Tracee) -> io::Result<u64> {
         Ok(self.general.regs[30])
     }
 
     /// Sets the registers to continue execution at `address`. The thread must not be in a system call.
-    pub fn with_jump_to(mut self, address: u64) -> Registers {
+    pub(crate) fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.pc = address;
         self.is_outside_call = true;
         self
     }
 
     /// Sets the registers to make this system call. Missing arguments are zero.
-    pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+    pub(crate) fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         self.general.regs[..6].fill(0);
         self.general.regs[..arguments.len()].copy_from_slice(arguments);
         self.general.regs[8] = call.id() as u64;
@@ -213,19 +213,19 @@ impl Registers {
 
     /// Sets the result register, and nothing else. The kernel may still restart the current system call. To prevent
     /// that, use `with_return`.
-    pub fn with_result(mut self, result: i64) -> Registers {
+    pub(crate) fn with_result(mut self, result: i64) -> Registers {
         self.general.regs[0] = result as u64;
         self
     }
 
     /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
-    pub fn with_return(mut self, result: i64) -> Registers {
+    pub(crate) fn with_return(mut self, result: i64) -> Registers {
         self.is_outside_call = true;
         self.with_result(result)
     }
 
     /// Sets the registers to execute the current `svc` instruction again.
-    pub fn with_restart(mut self) -> Registers {
+    pub(crate) fn with_restart(mut self) -> Registers {
         self.general.pc -= INSTRUCTION_SIZE;
         self.is_outside_call = true;
         self
@@ -234,7 +234,7 @@ impl Registers {
     /// Emulates an instruction that reads the timestamp counter or the counter's frequency. A read of the counter
     /// yields `counter`, and a read of the frequency yields 1 GHz. Returns the resulting registers, or `None` if `code`
     /// is any other instruction.
-    pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
+    pub(crate) fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         const MRS_CNTFRQ: u32 = 0xd53b_e000;
         const MRS_CNTVCT: u32 = 0xd53b_e040;
         const MRS_CNTVCTSS: u32 = 0xd53b_e0c0;

@@ -23,7 +23,7 @@ impl Pattern {
 /// Each atomic operation gets a breakpoint before it. Some operations also get a breakpoint after them, because they
 /// are commonly used to release a lock. These are add, swap, store-release, and the load-exclusive/store-exclusive
 /// loop.
-pub fn points_around_atomics(code: &[u8]) -> Option<Vec<usize>> {
+pub(crate) fn points_around_atomics(code: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     // The Go compiler puts constants at the end of a function, and a breakpoint would corrupt them. Whenever the scan
     // finds a reference to such a constant, it lowers `end` to exclude the constant.

@@ -13,8 +13,8 @@ mod native;
 #[cfg_attr(target_arch = "x86_64", path = "x86_64_atomics.rs")]
 mod atomics;
 
-pub use atomics::points_around_atomics;
-pub use native::{
+pub(crate) use atomics::points_around_atomics;
+pub(crate) use native::{
     CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_DEVICE_REPLACEMENT,
     Registers, SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, fast_path_patch,
     jump_to_shared, legacy_call,
@@ -24,7 +24,7 @@ pub use native::{
 /// because the modern call expects different data structures in memory.
 #[derive(Clone, Copy)]
 #[cfg_attr(target_arch = "aarch64", expect(dead_code))]
-pub enum LegacyCall {
+pub(crate) enum LegacyCall {
     Alarm,
     Poll,
     Select,
@@ -35,7 +35,7 @@ pub enum LegacyCall {
 
 /// [`fast_path_patch`] examines this many bytes of machine code to recognize a place where Go's runtime makes a system
 /// call. The patch redirects that call to a *fast path*, which handles common cases without making the system call.
-pub const CALL_SITE_SIZE: usize = 16;
+pub(crate) const CALL_SITE_SIZE: usize = 16;
 
 /// The number of bytes reserved for each function in [`shared_code`].
 const FUNCTION_SIZE: usize = 256;
@@ -55,18 +55,18 @@ unsafe extern "C" {
 
 /// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process. The code contains the
 /// fast paths, as well as replacements for the [`VDSO_FUNCTIONS`].
-pub fn shared_code() -> &'static [u8] {
+pub(crate) fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }
 
 impl Registers {
     /// Returns the system call that the thread is making, or `None` if its number is unknown.
-    pub fn call(&self) -> Option<syscalls::Sysno> {
+    pub(crate) fn call(&self) -> Option<syscalls::Sysno> {
         self.portable_call().map(|(call, _)| call)
     }
 
     /// Returns the arguments of the system call that [`call`](Registers::call) reports.
-    pub fn arguments(&self) -> [u64; 6] {
+    pub(crate) fn arguments(&self) -> [u64; 6] {
         self.portable_call()
             .map_or([0; 6], |(_, arguments)| arguments)
     }

@@ -13,22 +13,22 @@ use crate::platform::clock;
 use crate::platform::go::fast_paths;
 use crate::platform::kernel::tracee::Tracee;
 
-pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
+pub(crate) const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
 /// The address of the shared memory in every guest process. Nothing else is mapped there, because linkers place
 /// programs at higher addresses.
-pub const SHARED_ADDRESS: u64 = 0x10_0000;
+pub(crate) const SHARED_ADDRESS: u64 = 0x10_0000;
 
 /// Whether every kernel version can trap reads of the CPU's timestamp counter. A trapped read raises `SIGSEGV`.
-pub const CAN_ALWAYS_TRAP_COUNTER: bool = true;
+pub(crate) const CAN_ALWAYS_TRAP_COUNTER: bool = true;
 
 /// The CPU feature bits in `AT_HWCAP2` that are hidden from a guest. On x86-64, none need to be hidden.
-pub const HIDDEN_HWCAP2: u64 = 0;
+pub(crate) const HIDDEN_HWCAP2: u64 = 0;
 
-pub const FSTATAT: Sysno = Sysno::newfstatat;
+pub(crate) const FSTATAT: Sysno = Sysno::newfstatat;
 
 /// The architecture-specific system calls that go straight to the kernel, without a ptrace stop.
-pub const UNTRACED: &[Sysno] = &[
+pub(crate) const UNTRACED: &[Sysno] = &[
     Sysno::arch_prctl,
     Sysno::dup2,
     Sysno::epoll_create,
@@ -38,21 +38,21 @@ pub const UNTRACED: &[Sysno] = &[
 ];
 
 /// `int3`: stops the thread with `SIGTRAP`.
-pub const TRAP: [u8; 1] = [0xcc];
+pub(crate) const TRAP: [u8; 1] = [0xcc];
 
 /// `syscall; int3`: performs one system call and stops.
-pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
+pub(crate) const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 
 /// Machine code that replaces the function behind libstdc++'s `std::random_device`. The original function uses the
 /// `rdseed` instruction, which the supervisor cannot trap. The replacement instead returns 32 bits from `getrandom`:
 /// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
-pub const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = Some(&[
+pub(crate) const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = Some(&[
     0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
     0x89, 0xc0, 0xc3,
 ]);
 
 /// The vDSO functions that are replaced. The assembly code below defines the replacements in the same order.
-pub const VDSO_FUNCTIONS: [&str; 5] = [
+pub(crate) const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_clock_gettime",
     "__vdso_gettimeofday",
     "__vdso_time",
@@ -161,7 +161,7 @@ std::arch::global_asm!(
 
 /// Returns the machine code for `mov eax, address; jmp rax`. The jump leads to the replacement for
 /// `VDSO_FUNCTIONS[index]` in the shared memory.
-pub fn jump_to_shared(index: usize) -> Vec<u8> {
+pub(crate) fn jump_to_shared(index: usize) -> Vec<u8> {
     let address = SHARED_ADDRESS as usize + index * FUNCTION_SIZE;
     let [a, b, c, d] = (address as u32).to_le_bytes();
     vec![0xb8, a, b, c, d, 0xff, 0xe0]
@@ -172,7 +172,7 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
 ///
 /// Returns `None` if `code` does not end with a known call site. Also returns `None` for position-independent programs,
 /// which are loaded too far from the shared memory for a relative call.
-pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
+pub(crate) fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     let index = GO_CALL_SITES.iter().position(|site| code.ends_with(site))?;
     let target = SHARED_ADDRESS as usize + (VDSO_FUNCTIONS.len() + index) * FUNCTION_SIZE;
     let syscall_address = end - 2;
@@ -183,7 +183,7 @@ pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
 
 /// Recognizes the legacy system calls that `modern_equivalent` cannot translate, because no modern call takes the same
 /// arguments. Returns `None` for any other call.
-pub fn legacy_call(call: Sysno) -> Option<LegacyCall> {
+pub(crate) fn legacy_call(call: Sysno) -> Option<LegacyCall> {
     Some(match call {
         Sysno::alarm => LegacyCall::Alarm,
         Sysno::poll => LegacyCall::Poll,
@@ -239,7 +239,7 @@ fn modern_equivalent(call: Sysno, arguments: [u64; 6]) -> (Sysno, [u64; 6]) {
 
 /// The registers of a stopped thread.
 #[derive(Clone, Copy)]
-pub struct Registers {
+pub(crate) struct Registers {
     /// The register set `NT_PRSTATUS`.
     pub general: libc::user_regs_struct,
 }
@@ -247,7 +247,7 @@ pub struct Registers {
 impl Registers {
     /// Returns `None` on x86-64. On aarch64, this method returns the ID and the value of a second register set, which
     /// must be written along with the general registers.
-    pub fn extra_register_set(&self) -> Option<(i32, i32)> {
+    pub(crate) fn extra_register_set(&self) -> Option<(i32, i32)> {
         None
     }
 
@@ -262,41 +262,41 @@ impl Registers {
         ))
     }
 
-    pub fn result(&self) -> i64 {
+    pub(crate) fn result(&self) -> i64 {
         self.general.rax as i64
     }
 
-    pub fn instruction_pointer(&self) -> u64 {
+    pub(crate) fn instruction_pointer(&self) -> u64 {
         self.general.rip
     }
 
-    pub fn stack_pointer(&self) -> u64 {
+    pub(crate) fn stack_pointer(&self) -> u64 {
         self.general.rsp
     }
 
-    pub fn frame_pointer(&self) -> u64 {
+    pub(crate) fn frame_pointer(&self) -> u64 {
         self.general.rbp
     }
 
     /// Returns the address of the [`TRAP`] that has just stopped the thread.
-    pub fn trap_address(&self) -> u64 {
+    pub(crate) fn trap_address(&self) -> u64 {
         self.general.rip.wrapping_sub(TRAP.len() as u64)
     }
 
     /// Reads the current function's return address. The thread must be at the function's first instruction.
-    pub fn return_address(&self, tracee: Tracee) -> io::Result<u64> {
+    pub(crate) fn return_address(&self, tracee: Tracee) -> io::Result<u64> {
         tracee.read_words(self.general.rsp).map(|[address]| address)
     }
 
     /// Sets the registers to continue execution at `address`. The thread must not be in a system call.
-    pub fn with_jump_to(mut self, address: u64) -> Registers {
+    pub(crate) fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.rip = address;
         self
     }
 
     /// Sets the registers so that the thread makes the system call `call`. `arguments` is padded with zeros to six
     /// values.
-    pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+    pub(crate) fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
         r.rax = call.id() as u64;
         r.orig_rax = call.id() as u64;
@@ -307,20 +307,20 @@ impl Registers {
 
     /// Sets the result register of the current system call, and nothing else. The kernel may still restart the call. To
     /// prevent a restart, use `with_return`.
-    pub fn with_result(mut self, result: i64) -> Registers {
+    pub(crate) fn with_result(mut self, result: i64) -> Registers {
         self.general.rax = result as u64;
         self
     }
 
     /// Sets the registers so that the current system call returns `result`. If the call has not run yet, the kernel
     /// skips it.
-    pub fn with_return(mut self, result: i64) -> Registers {
+    pub(crate) fn with_return(mut self, result: i64) -> Registers {
         self.general.orig_rax = u64::MAX;
         self.with_result(result)
     }
 
     /// Sets the registers to execute the current `syscall` instruction again.
-    pub fn with_restart(mut self) -> Registers {
+    pub(crate) fn with_restart(mut self) -> Registers {
         self.general.rip -= 2;
         self.with_return(self.general.orig_rax as i64)
     }
@@ -328,7 +328,7 @@ impl Registers {
     /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the emulated
     /// timestamp counter, which counts nanoseconds. Returns the resulting registers, or `None` for any other
     /// instruction.
-    pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
+    pub(crate) fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         let r = &mut self.general;
         match code {
             [0x0f, 0x31, ..] => r.rip += 2,

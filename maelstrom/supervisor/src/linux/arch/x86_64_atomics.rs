@@ -22,7 +22,7 @@ const REGISTER_MODE: u8 = 3;
 ///
 /// Each atomic instruction gets a breakpoint. An atomic add or swap may release a lock, so the next instruction gets a
 /// breakpoint too. That breakpoint lets the supervisor pause a thread just after the release.
-pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
+pub(crate) fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
     while start < function.len() {

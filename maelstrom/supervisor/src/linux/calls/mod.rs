@@ -14,7 +14,7 @@ mod process;
 mod signals;
 mod sockets;
 mod time;
-pub mod timers;
+pub(crate) mod timers;
 
 use syscalls::Sysno::{self, *};
 

@@ -73,7 +73,7 @@ pub(in crate::platform) struct PathCall {
 
 impl PathCall {
     /// Returns the translated path argument at `index`, or `None` if the guest passed a bad pointer.
-    pub fn path(&self, index: usize) -> Option<&Path> {
+    pub(crate) fn path(&self, index: usize) -> Option<&Path> {
         self.paths[index].as_deref()
     }
 
@@ -82,7 +82,7 @@ impl PathCall {
     ///
     /// If the preceding argument is a directory descriptor, a relative path starts at that directory. Otherwise it
     /// starts at the guest's working directory.
-    pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
+    pub(crate) fn resolve_path(&self, index: usize) -> Option<PathBuf> {
         let path = self.path(index)?;
         if PROCESS_SPECIFIC_PREFIXES
             .iter()

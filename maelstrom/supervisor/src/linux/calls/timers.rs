@@ -81,20 +81,20 @@ impl Timer {
 
 /// All timers of a guest, keyed by the owning process and the timer's ID.
 #[derive(Default)]
-pub struct Timers {
+pub(crate) struct Timers {
     by_key: BTreeMap<(Id, TimerId), Timer>,
 }
 
 impl Timers {
-    pub fn deadlines(&self) -> impl Iterator<Item = Deadline> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = Deadline> {
         self.by_key.values().filter_map(|timer| timer.deadline)
     }
 
-    pub fn remove_all(&mut self, process: Id) {
+    pub(crate) fn remove_all(&mut self, process: Id) {
         self.by_key.retain(|(owner, _), _| *owner != process);
     }
 
-    pub fn remove_posix_timers(&mut self, process: Id) {
+    pub(crate) fn remove_posix_timers(&mut self, process: Id) {
         self.by_key.retain(|(owner, timer_id), _| {
             *owner != process || !matches!(timer_id, TimerId::Posix(_))
         });

@@ -25,17 +25,17 @@ use crate::platform::thread::Id;
 // clock data, which ends with the counter at `READS_LEFT_OFFSET`.
 
 /// The offset of a counter: how many more short sleeps the running thread may skip.
-pub const SLEEPS_LEFT_OFFSET: usize = READS_LEFT_OFFSET + 8;
+pub(crate) const SLEEPS_LEFT_OFFSET: usize = READS_LEFT_OFFSET + 8;
 /// The offset of a counter: how many recorded wake-ups the supervisor still has to perform.
-pub const WAKE_COUNT_OFFSET: usize = SLEEPS_LEFT_OFFSET + 8;
+pub(crate) const WAKE_COUNT_OFFSET: usize = SLEEPS_LEFT_OFFSET + 8;
 /// The offset of an array that holds the futex address of each recorded wake-up.
-pub const WAKE_ADDRESSES_OFFSET: usize = WAKE_COUNT_OFFSET + 8;
+pub(crate) const WAKE_ADDRESSES_OFFSET: usize = WAKE_COUNT_OFFSET + 8;
 
 /// The maximum number of recorded wake-ups. Once the array is full, the fast path falls back to a system call.
-pub const MAX_WAKES: usize = 8;
+pub(crate) const MAX_WAKES: usize = 8;
 
 /// The longest sleep that may be skipped, in nanoseconds. It equals the monitor thread's shortest sleep.
-pub const SHORT_SLEEP_NANOS: u32 = 20_000;
+pub(crate) const SHORT_SLEEP_NANOS: u32 = 20_000;
 
 /// The number of sleeps that a thread may skip per *time slice*. A time slice lasts until the thread yields or blocks.
 /// The monitor thread needs to skip two sleeps. A higher limit would do harm, because each skipped sleep moves the

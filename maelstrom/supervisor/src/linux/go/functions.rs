@@ -60,7 +60,7 @@ const SYNC_FUNCTIONS: [&str; 5] = [
     "sync.(*Map).Store",
 ];
 
-pub struct Function {
+pub(crate) struct Function {
     name: String,
     /// The address range of the function's machine code.
     pub code: Range<u64>,
@@ -68,7 +68,7 @@ pub struct Function {
 
 impl Function {
     /// Returns whether the function belongs to the runtime or to a similarly low-level package.
-    pub fn is_internal(&self) -> bool {
+    pub(crate) fn is_internal(&self) -> bool {
         INTERNAL_PREFIXES
             .iter()
             .any(|prefix| self.name.starts_with(prefix))
@@ -77,13 +77,13 @@ impl Function {
 
     /// Returns whether this is one of the [`SYNC_FUNCTIONS`]. A goroutine may be paused at the start of such a
     /// function.
-    pub fn is_sync_function(&self) -> bool {
+    pub(crate) fn is_sync_function(&self) -> bool {
         SYNC_FUNCTIONS.contains(&self.name.as_str())
     }
 }
 
 /// Returns the functions of a program, or `None` if it was not built with Go 1.18 or later.
-pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
+pub(crate) fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     let table = TABLE_SECTIONS.iter().find_map(|name| {
         let (_, contents) = binary.section(name)?;
         Some(contents.to_vec())

@@ -11,10 +11,10 @@
 //!
 //! Module `functions` is not an optimization. It finds the places where the supervisor can preempt a goroutine.
 
-pub mod fast_paths;
-pub mod functions;
-pub mod monitor;
-pub mod poller;
+pub(crate) mod fast_paths;
+pub(crate) mod functions;
+pub(crate) mod monitor;
+pub(crate) mod poller;
 mod symbols;
 
 use std::process::Command;
@@ -24,14 +24,14 @@ const GOMAXPROCS: &str = "GOMAXPROCS";
 
 /// Makes Go run goroutines on four threads. The supervisor can then preempt one goroutine, by pausing its thread, while
 /// the other goroutines keep running.
-pub fn use_four_threads(command: &mut Command) {
+pub(crate) fn use_four_threads(command: &mut Command) {
     command.env(GOMAXPROCS, "4");
 }
 
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
 /// goroutine wakes another thread, which triples the number of stops. Using one thread is safe, because Go programs
 /// work with any number of threads.
-pub fn use_one_thread(command: &mut Command) {
+pub(crate) fn use_one_thread(command: &mut Command) {
     if std::env::var_os(GOMAXPROCS).is_none()
         && command.get_envs().all(|(name, _)| name != GOMAXPROCS)
     {

@@ -25,7 +25,7 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
 /// The ID of the monitor thread, once it has been identified.
 #[derive(Default)]
-pub struct Monitor {
+pub(crate) struct Monitor {
     id: Option<Id>,
 }
 

@@ -28,7 +28,7 @@ use crate::platform::thread::{Abort, AwaitedFiles, Id};
 
 /// The state of this optimization for one *guest* (a supervised program). The optimization stays active as long as the
 /// guest is a single Go process and reads its input only through `os.Stdin`.
-pub struct Poller {
+pub(crate) struct Poller {
     /// The function that creates `os.Stdin`.
     stdin_constructor: Function,
     /// The function that `os.Stdin` calls to read from its descriptor.
@@ -41,7 +41,7 @@ pub struct Poller {
 }
 
 /// The epoll descriptor of Go's runtime.
-pub struct RuntimeEpoll {
+pub(crate) struct RuntimeEpoll {
     fd: u64,
     /// The runtime never closes the descriptor, so all waits can use one duplicate. That saves three of the supervisor's
     /// ten system calls per message.
@@ -61,7 +61,7 @@ enum Stage {
 impl Poller {
     /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to that
     /// program.
-    pub fn new(tracee: Tracee) -> Option<Poller> {
+    pub(crate) fn new(tracee: Tracee) -> Option<Poller> {
         let [stdin_constructor, read_function] =
             Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
         Some(Poller {
@@ -76,7 +76,7 @@ impl Poller {
     /// Returns whether the supervisor must currently trace every system call. This is necessary from the creation of
     /// `os.Stdin` until the first read from standard input. The supervisor has to check that this read goes through
     /// `os.Stdin`.
-    pub fn must_trace_all_calls(&self) -> bool {
+    pub(crate) fn must_trace_all_calls(&self) -> bool {
         matches!(self.stage, Stage::Created)
     }
 }

@@ -14,12 +14,12 @@ use crate::platform::kernel::tracee::Tracee;
 const MAX_FRAMES: usize = 12;
 
 /// The address range of a function's code.
-pub struct Function(Range<u64>);
+pub(crate) struct Function(Range<u64>);
 
 impl Function {
     /// Looks up functions by name in the tracee's executable. The executable must be a Go program with a symbol table
     /// and a fixed load address. Returns `None` for any other executable, or if a function is missing.
-    pub fn find<const N: usize>(tracee: Tracee, names: [&str; N]) -> Option<[Function; N]> {
+    pub(crate) fn find<const N: usize>(tracee: Tracee, names: [&str; N]) -> Option<[Function; N]> {
         let file = File::open(format!("/proc/{}/exe", tracee.real_id())).ok()?;
         let mut program = ElfStream::<NativeEndian, _>::open_stream(file).ok()?;
         if program.ehdr.e_type != elf::abi::ET_EXEC {
@@ -41,7 +41,7 @@ impl Function {
     }
 
     /// Returns whether this function is on the call stack of a stopped thread.
-    pub fn is_on_call_stack(&self, tracee: Tracee, registers: Registers) -> bool {
+    pub(crate) fn is_on_call_stack(&self, tracee: Tracee, registers: Registers) -> bool {
         let mut frame = registers.frame_pointer();
         for _ in 0..MAX_FRAMES {
             let Ok([caller_frame, return_address]) = tracee.read_words(frame) else {

@@ -16,14 +16,14 @@ type CpuSet = [u64; MAX_CORES / 64];
 static SUPERVISORS_PER_CORE: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
 
 /// A guard that pins the calling thread to one core. Dropping the guard restores the previous affinity.
-pub struct PinGuard {
+pub(crate) struct PinGuard {
     core: usize,
     previous_affinity: CpuSet,
 }
 
 impl PinGuard {
     /// Pins the calling thread to the core with the fewest supervisors, among the cores that the thread may use.
-    pub fn pin_to_least_used_core() -> io::Result<PinGuard> {
+    pub(crate) fn pin_to_least_used_core() -> io::Result<PinGuard> {
         let mut previous_affinity = CpuSet::default();
         // SAFETY: the pointer refers to a whole `CpuSet`, and the kernel writes at most `size_of::<CpuSet>()` bytes.
         check_errno(unsafe {

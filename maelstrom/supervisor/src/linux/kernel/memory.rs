@@ -11,17 +11,17 @@ use rustix::fs::{MemfdFlags, SealFlags};
 /// The size of the shared memory, in bytes. The first page holds machine code for the guest to run, and the second
 /// holds the values of the guest's clocks. In the remaining pages, the supervisor stores arguments for the guest's
 /// system calls, such as a seccomp filter or a file path.
-pub const SIZE: usize = 32 * 1024;
+pub(crate) const SIZE: usize = 32 * 1024;
 
 /// An in-memory file that is also mapped into the supervisor's address space. All offsets are in bytes.
-pub struct SharedMemory {
+pub(crate) struct SharedMemory {
     file: File,
     /// The mapping of `file`, as 64-bit words.
     words: *const [AtomicI64; SIZE / 8],
 }
 
 impl SharedMemory {
-    pub fn new() -> io::Result<SharedMemory> {
+    pub(crate) fn new() -> io::Result<SharedMemory> {
         let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
         let file = File::from(rustix::fs::memfd_create("supervisor", flags)?);
         file.set_len(SIZE as u64)?;
@@ -44,19 +44,19 @@ impl SharedMemory {
         Ok(SharedMemory { file, words })
     }
 
-    pub fn file(&self) -> &File {
+    pub(crate) fn file(&self) -> &File {
         &self.file
     }
 
-    pub fn write(&self, offset: usize, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn write(&self, offset: usize, bytes: &[u8]) -> io::Result<()> {
         self.file.write_all_at(bytes, offset as u64)
     }
 
-    pub fn load(&self, offset: usize) -> i64 {
+    pub(crate) fn load(&self, offset: usize) -> i64 {
         self.word(offset).load(Ordering::Relaxed)
     }
 
-    pub fn store(&self, offset: usize, value: i64) {
+    pub(crate) fn store(&self, offset: usize, value: i64) {
         self.word(offset).store(value, Ordering::Relaxed);
     }
 

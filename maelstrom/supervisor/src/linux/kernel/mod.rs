@@ -1,12 +1,12 @@
 //! Safe wrappers for kernel interfaces that this crate cannot get from rustix. Either rustix lacks the interface, or
 //! the interface requires a rustix feature that this workspace does not enable.
 
-pub mod cpu;
-pub mod memory;
-pub mod pipe;
-pub mod socket;
-pub mod spawn;
-pub mod tracee;
+pub(crate) mod cpu;
+pub(crate) mod memory;
+pub(crate) mod pipe;
+pub(crate) mod socket;
+pub(crate) mod spawn;
+pub(crate) mod tracee;
 
 use std::io;
 

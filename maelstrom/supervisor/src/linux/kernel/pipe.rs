@@ -8,12 +8,12 @@
 use std::os::fd::{AsRawFd, BorrowedFd};
 
 /// Returns the capacity of a guest's pipes in bytes.
-pub fn capacity() -> usize {
+pub(crate) fn capacity() -> usize {
     2 * rustix::param::page_size()
 }
 
 /// Reduces the size of an empty pipe to [`capacity`].
-pub fn shrink(pipe: BorrowedFd<'_>) {
+pub(crate) fn shrink(pipe: BorrowedFd<'_>) {
     // SAFETY: `F_SETPIPE_SZ` takes an integer, not a pointer. The result can be ignored, because the call fails only if
     // the pipe is already smaller than `capacity()`.
     unsafe { libc::fcntl(pipe.as_raw_fd(), libc::F_SETPIPE_SZ, capacity()) };

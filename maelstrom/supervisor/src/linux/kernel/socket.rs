@@ -7,7 +7,7 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 use super::check_errno;
 
 /// Returns the value of an integer socket option at level `SOL_SOCKET`.
-pub fn option(socket: BorrowedFd<'_>, name: i32) -> io::Result<i32> {
+pub(crate) fn option(socket: BorrowedFd<'_>, name: i32) -> io::Result<i32> {
     let mut value = 0;
     let mut size = size_of::<i32>() as libc::socklen_t;
     // SAFETY: the kernel writes at most `size` bytes to `value`.
@@ -25,7 +25,7 @@ pub fn option(socket: BorrowedFd<'_>, name: i32) -> io::Result<i32> {
 
 /// Sends as many bytes as the socket's buffer can take, and returns the number of bytes sent. Never blocks, even if the
 /// socket is in blocking mode.
-pub fn send(socket: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
+pub(crate) fn send(socket: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
     let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
     // SAFETY: the kernel reads at most `bytes.len()` bytes from `bytes`, and writes nothing to it.
     check_errno(unsafe {

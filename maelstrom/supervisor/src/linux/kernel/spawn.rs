@@ -39,7 +39,7 @@ static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
 });
 
 /// Starts `command` in a new session. The process stops with `SIGTRAP` after its `execve`.
-pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
+pub(crate) fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     let parent = getpid();
     let file_limit = *FILE_LIMIT;
     let tag_with_step = |step: i32| {
@@ -81,6 +81,6 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
 
 /// Waits until no child process is between `fork` and `execve`. If a descriptor was closed before this call, no child
 /// holds a copy of it afterward.
-pub fn await_forks() {
+pub(crate) fn await_forks() {
     drop(FORK_LOCK.read());
 }

@@ -9,13 +9,13 @@ use super::check_errno;
 use crate::platform::arch::Registers;
 
 /// A `siginfo_t`, viewed as an array of 32-bit fields.
-pub type SignalInfo = [i32; 32];
+pub(crate) type SignalInfo = [i32; 32];
 /// The index of `si_signo` in a `SignalInfo`.
-pub const SIGNAL_NUMBER_INDEX: usize = 0;
+pub(crate) const SIGNAL_NUMBER_INDEX: usize = 0;
 /// The index of `si_code` in a `SignalInfo`.
-pub const SIGNAL_CODE_INDEX: usize = 2;
+pub(crate) const SIGNAL_CODE_INDEX: usize = 2;
 /// The index of the sender's process ID (`si_pid`) in a `SignalInfo`.
-pub const SIGNAL_SENDER_INDEX: usize = 4;
+pub(crate) const SIGNAL_SENDER_INDEX: usize = 4;
 
 // The `libc` crate lacks these two constants for musl.
 const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
@@ -23,7 +23,7 @@ const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 
 /// The reason why a thread stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub(crate) enum Stop {
     /// The thread is entering a system call, and the seccomp filter has passed that call to the supervisor.
     Seccomp,
     /// The thread is entering or leaving a system call. This stop occurs only after
@@ -41,11 +41,11 @@ pub enum Stop {
 
 /// A traced thread, identified by the kernel's thread ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tracee(pub i32);
+pub(crate) struct Tracee(pub i32);
 
 impl Tracee {
     /// Returns the kernel's ID of the thread.
-    pub fn real_id(self) -> i32 {
+    pub(crate) fn real_id(self) -> i32 {
         self.0
     }
 
@@ -61,7 +61,7 @@ impl Tracee {
     }
 
     /// Sets the ptrace options: descendants are traced too, and all tracees are killed when the tracing thread ends.
-    pub fn set_options(self) -> io::Result<()> {
+    pub(crate) fn set_options(self) -> io::Result<()> {
         let options = libc::PTRACE_O_EXITKILL
             | libc::PTRACE_O_TRACESYSGOOD
             | libc::PTRACE_O_TRACESECCOMP
@@ -75,19 +75,19 @@ impl Tracee {
     }
 
     /// Resumes the thread and delivers `signal` to it. Pass 0 to deliver no signal.
-    pub fn resume(self, signal: i32) -> io::Result<()> {
+    pub(crate) fn resume(self, signal: i32) -> io::Result<()> {
         // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_CONT as _, signal as usize) }
     }
 
     /// Resumes the thread until it enters or leaves any system call.
-    pub fn resume_until_syscall_stop(self, signal: i32) -> io::Result<()> {
+    pub(crate) fn resume_until_syscall_stop(self, signal: i32) -> io::Result<()> {
         // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
     /// Stops tracing the thread, which executes no further instruction. Its stack stays intact, but it cannot continue.
-    pub fn detach_stopped(self) -> io::Result<()> {
+    pub(crate) fn detach_stopped(self) -> io::Result<()> {
         // The kernel must not perform a system call that the supervisor would have emulated.
         self.set_registers(self.registers()?.with_return(-i64::from(libc::EINTR)))?;
         self.signal(libc::SIGSTOP)?;
@@ -111,7 +111,7 @@ impl Tracee {
             .map(drop)
     }
 
-    pub fn registers(self) -> io::Result<Registers> {
+    pub(crate) fn registers(self) -> io::Result<Registers> {
         let mut registers = Registers::default();
         let request = libc::PTRACE_GETREGSET as _;
         // SAFETY: the general registers are integers.
@@ -119,7 +119,7 @@ impl Tracee {
         Ok(registers)
     }
 
-    pub fn set_registers(self, mut registers: Registers) -> io::Result<()> {
+    pub(crate) fn set_registers(self, mut registers: Registers) -> io::Result<()> {
         let request = libc::PTRACE_SETREGSET as _;
         // SAFETY: the request only reads from its buffer.
         unsafe { self.access_registers(request, libc::NT_PRSTATUS, &mut registers.general) }?;
@@ -131,7 +131,7 @@ impl Tracee {
     }
 
     /// At a [`Stop::Call`], returns `true` if the thread is entering the system call, and `false` if it is leaving.
-    pub fn is_entering_call(self) -> io::Result<bool> {
+    pub(crate) fn is_entering_call(self) -> io::Result<bool> {
         let mut kind = 0u8;
         // SAFETY: the size argument is 1, so the kernel writes only one byte, to `kind`. That byte is the first field
         // of `ptrace_syscall_info`, and holds the kind of stop.
@@ -142,40 +142,40 @@ impl Tracee {
     }
 
     /// At a [`Stop::Clone`], returns the thread that was just created.
-    pub fn created_thread(self) -> io::Result<Tracee> {
+    pub(crate) fn created_thread(self) -> io::Result<Tracee> {
         let mut id = 0u64;
         // SAFETY: the request writes one 64-bit word.
         unsafe { self.request(libc::PTRACE_GETEVENTMSG as _, &raw mut id as usize) }?;
         Ok(Tracee(id as i32))
     }
 
-    pub fn signal_info(self) -> io::Result<SignalInfo> {
+    pub(crate) fn signal_info(self) -> io::Result<SignalInfo> {
         let mut info = SignalInfo::default();
         // SAFETY: the request writes 128 bytes.
         unsafe { self.request(libc::PTRACE_GETSIGINFO as _, &raw mut info as usize) }?;
         Ok(info)
     }
 
-    pub fn set_signal_info(self, info: SignalInfo) -> io::Result<()> {
+    pub(crate) fn set_signal_info(self, info: SignalInfo) -> io::Result<()> {
         // SAFETY: the request reads 128 bytes.
         unsafe { self.request(libc::PTRACE_SETSIGINFO as _, &raw const info as usize) }
     }
 
     /// Sends a signal to this thread.
-    pub fn signal(self, signal: i32) -> io::Result<()> {
+    pub(crate) fn signal(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
         check_errno(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
     }
 
     /// Sends a signal to the whole process. `self` must be the process's main thread.
-    pub fn signal_process(self, signal: i32) -> io::Result<()> {
+    pub(crate) fn signal_process(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
         check_errno(unsafe { libc::kill(self.0, signal) }).map(drop)
     }
 
     /// Sends a signal with a payload to `thread`, or to the whole process if `thread` is `None`. `self` must be the
     /// process's main thread.
-    pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
+    pub(crate) fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
         let signal = info[SIGNAL_NUMBER_INDEX];
         let info = &raw const info;
         // SAFETY: both calls read 128 bytes from `info`.
@@ -191,7 +191,7 @@ impl Tracee {
     }
 
     /// Waits until the thread stops or exits.
-    pub fn wait(self) -> io::Result<Stop> {
+    pub(crate) fn wait(self) -> io::Result<Stop> {
         loop {
             if let Some(stop) = self.wait_with(0)? {
                 return Ok(stop);
@@ -199,7 +199,7 @@ impl Tracee {
         }
     }
 
-    pub fn try_wait(self) -> io::Result<Option<Stop>> {
+    pub(crate) fn try_wait(self) -> io::Result<Option<Stop>> {
         self.wait_with(libc::WNOHANG)
     }
 
@@ -227,7 +227,7 @@ impl Tracee {
     }
 
     /// Lets an exiting or killed thread run to its end, and returns its exit status.
-    pub fn reap(self) -> io::Result<ExitStatus> {
+    pub(crate) fn reap(self) -> io::Result<ExitStatus> {
         loop {
             // `resume` fails if the thread is not stopped. Ignore that error, because such a thread is already exiting.
             let _ = self.resume(0);
@@ -238,7 +238,7 @@ impl Tracee {
     }
 
     /// Fills `buffer` from the thread's memory. Fails with `EFAULT` if any part is not mapped.
-    pub fn read(self, address: u64, buffer: &mut [u8]) -> io::Result<()> {
+    pub(crate) fn read(self, address: u64, buffer: &mut [u8]) -> io::Result<()> {
         let [local, remote] = iovec_pair(buffer.as_mut_ptr(), address, buffer.len());
         // SAFETY: in this process, the kernel writes only to `buffer`.
         let count =
@@ -247,7 +247,7 @@ impl Tracee {
     }
 
     /// Writes to the thread's memory. Fails with `EFAULT` if any part is not writable.
-    pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
         let [local, remote] = iovec_pair(bytes.as_ptr().cast_mut(), address, bytes.len());
         // SAFETY: in this process, the kernel only reads `bytes`.
         let count =
@@ -256,7 +256,7 @@ impl Tracee {
     }
 
     /// Overwrites the thread's machine code. Unlike `write`, this works on read-only memory.
-    pub fn patch(self, address: u64, code: &[u8]) -> io::Result<()> {
+    pub(crate) fn patch(self, address: u64, code: &[u8]) -> io::Result<()> {
         for (chunk, address) in code.chunks(8).zip((address..).step_by(8)) {
             let mut word = [0; 8];
             self.read(address, &mut word)?;
@@ -268,17 +268,17 @@ impl Tracee {
         Ok(())
     }
 
-    pub fn read_i32(self, address: u64) -> io::Result<i32> {
+    pub(crate) fn read_i32(self, address: u64) -> io::Result<i32> {
         let mut bytes = [0; 4];
         self.read(address, &mut bytes)?;
         Ok(i32::from_ne_bytes(bytes))
     }
 
-    pub fn write_i32(self, address: u64, value: i32) -> io::Result<()> {
+    pub(crate) fn write_i32(self, address: u64, value: i32) -> io::Result<()> {
         self.write(address, &value.to_ne_bytes())
     }
 
-    pub fn read_words<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
+    pub(crate) fn read_words<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
         let mut words = [[0; 8]; N];
         self.read(address, words.as_flattened_mut())?;
         Ok(words.map(u64::from_ne_bytes))
@@ -286,7 +286,11 @@ impl Tracee {
 
     /// Writes 64-bit words. Does nothing if `address` is null, because many system calls accept null in place of an
     /// output pointer.
-    pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
+    pub(crate) fn write_words<const N: usize>(
+        self,
+        address: u64,
+        words: [u64; N],
+    ) -> io::Result<()> {
         if address == 0 {
             return Ok(());
         }

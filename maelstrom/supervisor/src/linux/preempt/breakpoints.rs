@@ -21,7 +21,7 @@ use crate::platform::thread::{Abort, Id, Resume, Transition};
 
 /// The breakpoints in the memory of one process. A child process inherits a copy of its parent's breakpoints.
 #[derive(Clone, Default)]
-pub struct Breakpoints {
+pub(crate) struct Breakpoints {
     /// Whether the process's code has been searched for lock operations (`SyncPoint`s).
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,

@@ -23,9 +23,9 @@
 //! - A thread that spins on a lock waits for its paused holder. If the loop counts its attempts and never yields, the
 //!   run is inconclusive.
 
-pub mod breakpoints;
-pub mod points;
-pub mod spins;
+pub(crate) mod breakpoints;
+pub(crate) mod points;
+pub(crate) mod spins;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -68,7 +68,7 @@ const MAX_DEBT: Duration = Duration::from_millis(20);
 const MAX_OPPORTUNITIES_PER_SLICE: u32 = 64;
 
 /// The state that controls the pauses in one guest.
-pub struct Preemption {
+pub(crate) struct Preemption {
     seed: u64,
     /// Whether pauses are allowed yet. They begin once the guest has written to standard output. Until then, a guest
     /// such as `go run` may still be compiling the actual program.
@@ -81,7 +81,7 @@ pub struct Preemption {
 }
 
 impl Preemption {
-    pub fn new(seed: u64) -> Preemption {
+    pub(crate) fn new(seed: u64) -> Preemption {
         Preemption {
             seed,
             has_begun: false,
@@ -93,7 +93,7 @@ impl Preemption {
 
 /// The latest pause of a thread.
 #[derive(Clone, Copy)]
-pub struct Pause {
+pub(crate) struct Pause {
     location: u64,
     /// The virtual time at which the thread continues.
     end: Duration,
@@ -107,10 +107,10 @@ impl Pause {
 }
 
 /// The number of pause opportunities that remain in the running thread's time slice.
-pub struct PauseOpportunities(u32);
+pub(crate) struct PauseOpportunities(u32);
 
 impl PauseOpportunities {
-    pub fn any_remain(&self) -> bool {
+    pub(crate) fn any_remain(&self) -> bool {
         self.0 > 0
     }
 

@@ -32,7 +32,7 @@ const UNLOCK_FUNCTIONS: [&str; 6] = [
 const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
 
 #[derive(Clone, Copy)]
-pub enum SyncPoint {
+pub(crate) enum SyncPoint {
     /// A thread may be paused just before it executes the instruction at this point.
     PauseLocation,
     /// This point is the entry of one of the [`UNLOCK_FUNCTIONS`]. A thread may be paused when the function returns.
@@ -41,7 +41,7 @@ pub enum SyncPoint {
 
 /// Caches the synchronization points of each file. Each point is paired with its offset in the file.
 #[derive(Default)]
-pub struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
+pub(crate) struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
 
 /// Identifies one version of a file. The path is not enough, because the user may rebuild a program during a
 /// simulation.
@@ -56,7 +56,7 @@ struct FileVersion {
 impl SyncPointCache {
     /// Returns the synchronization points in a process's executable and C library. Each point is paired with its
     /// address in the process.
-    pub fn find_in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, SyncPoint)> {
+    pub(crate) fn find_in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, SyncPoint)> {
         let link = format!("/proc/{id}/exe");
         let program = fs::read_link(&link).unwrap_or_default();
         let maps = fs::read(format!("/proc/{id}/maps")).unwrap_or_default();

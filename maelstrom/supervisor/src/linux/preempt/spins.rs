@@ -21,11 +21,11 @@ const SAMPLE_WINDOW: usize = 8;
 
 /// The registers of the running thread, sampled at each watchdog interrupt.
 #[derive(Default)]
-pub struct RegisterSamples(Vec<Registers>);
+pub(crate) struct RegisterSamples(Vec<Registers>);
 
 impl RegisterSamples {
     /// Adds a sample, and returns whether the thread is spinning.
-    pub fn add_and_detect_spin(&mut self, registers: Registers) -> bool {
+    pub(crate) fn add_and_detect_spin(&mut self, registers: Registers) -> bool {
         self.0.push(registers);
         let recent = self.0.iter().rev().take(SAMPLE_WINDOW);
         recent.filter(|sample| **sample == registers).count() >= MIN_EQUAL_SAMPLES

@@ -29,7 +29,7 @@ pub enum Damage {
 
 impl Damage {
     /// Returns the damages that break any reply.
-    pub fn of_any_reply() -> Vec<Damage> {
+    pub(super) fn of_any_reply() -> Vec<Damage> {
         let set = |field: &str, value| Damage::Set(field.to_owned(), value);
         vec![
             Damage::Remove("type".to_owned()),
@@ -44,7 +44,7 @@ impl Damage {
     }
 
     /// Returns the damages that break a reply like `example`: each field removed, mistyped and out of range, and one added.
-    pub fn all(workload: &str, example: &Value) -> Vec<Damage> {
+    pub(super) fn all(workload: &str, example: &Value) -> Vec<Damage> {
         let mut damages = Damage::of_any_reply();
         damages.push(Damage::Set("surplus".to_owned(), json!(1)));
         damages.push(Damage::Set("msg_id".to_owned(), json!("7")));
@@ -67,7 +67,7 @@ impl Damage {
     }
 
     /// Returns a word that a description of the damage must contain.
-    pub fn subject(&self) -> &str {
+    pub(super) fn subject(&self) -> &str {
         match self {
             Damage::Remove(field) | Damage::Set(field, _) => field,
             Damage::AddToEnvelope(field) => field,
@@ -95,7 +95,7 @@ impl Damage {
 }
 
 /// Runs correct nodes, and damages some of their replies to clients.
-pub struct DamagingHost<F> {
+pub(super) struct DamagingHost<F> {
     pub nodes: SimulatedHost,
     /// Chooses the damage, if any, from the number of earlier replies and the reply's body.
     pub choose: F,

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::claims::{MakeNode, Step};
 
-pub const NODES: [&str; 3] = ["n0", "n1", "n2"];
+pub(super) const NODES: [&str; 3] = ["n0", "n1", "n2"];
 
 const LATENCY: Duration = ms(1);
 
@@ -54,7 +54,7 @@ struct Message<'a> {
 
 impl Cluster {
     /// Starts all nodes.
-    pub fn start(step: &Step) -> Self {
+    pub(super) fn start(step: &Step) -> Self {
         let network = Network {
             inputs: BTreeMap::new(),
             services: BTreeMap::from_iter(service::all(ServiceOptions::default())),
@@ -75,7 +75,7 @@ impl Cluster {
     }
 
     /// Kills a node, and starts it again.
-    pub async fn restart(&self, node: &'static str) {
+    pub(super) async fn restart(&self, node: &'static str) {
         self.running.borrow()[node].abort();
         sleep(LATENCY).await;
         self.start_node(node);
@@ -103,13 +103,13 @@ impl Cluster {
     }
 
     /// Returns a node that has stopped, if there is one.
-    pub fn stopped_node(&self) -> Option<&'static str> {
+    pub(super) fn stopped_node(&self) -> Option<&'static str> {
         let running = self.running.borrow();
         NODES.into_iter().find(|node| running[node].is_finished())
     }
 
     /// Sends a request from a new client, and returns the client's name. `body` is an object without a `msg_id`.
-    pub fn send(&self, node: &str, body: &str) -> String {
+    pub(super) fn send(&self, node: &str, body: &str) -> String {
         let client = format!("c{}", self.next_number());
         let fields = body.strip_prefix('{').expect("a body is an object");
         let line = format!(r#"{{"src":"{client}","dest":"{node}","body":{{"msg_id":1,{fields}}}"#);
@@ -131,7 +131,7 @@ impl Cluster {
     }
 
     /// Returns the bodies of the requests that nodes send to each other while `task` runs.
-    pub async fn record(&self, task: impl Future<Output = ()>) -> Vec<Value> {
+    pub(super) async fn record(&self, task: impl Future<Output = ()>) -> Vec<Value> {
         self.network.borrow_mut().recorded = Some(Vec::new());
         task.await;
         let recorded = self.network.borrow_mut().recorded.take();

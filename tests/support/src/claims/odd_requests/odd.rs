@@ -9,7 +9,7 @@ const HUGE_BYTES: usize = 360_000;
 const MANY: usize = 2000;
 
 /// Numbers at and beyond the limits of each type. Those that fit in 64 bits add up to a sum that does not.
-pub const NUMBERS: [&str; 17] = [
+pub(super) const NUMBERS: [&str; 17] = [
     "0",
     "-0",
     "-1",
@@ -47,7 +47,7 @@ const OTHER_VALUES: [&str; 13] = [
 ];
 
 /// Returns the JSON pointer of every value within `value`, at any depth.
-pub fn pointers(value: &Value) -> Vec<String> {
+pub(super) fn pointers(value: &Value) -> Vec<String> {
     let children: Vec<(String, &Value)> = match value {
         Value::Array(items) => (0..)
             .map(|index: u32| index.to_string())
@@ -65,14 +65,14 @@ pub fn pointers(value: &Value) -> Vec<String> {
 }
 
 /// Returns `request` with the JSON `text` in place of the value at `pointer`.
-pub fn replace(request: &Value, pointer: &str, text: &str) -> String {
+pub(super) fn replace(request: &Value, pointer: &str, text: &str) -> String {
     let mut request = request.clone();
     *request.pointer_mut(pointer).expect("the value exists") = json!("PLACEHOLDER");
     request.to_string().replace(r#""PLACEHOLDER""#, text)
 }
 
 /// Returns `request` without the value at `pointer`.
-pub fn remove(request: &Value, pointer: &str) -> String {
+pub(super) fn remove(request: &Value, pointer: &str) -> String {
     let mut request = request.clone();
     let (parent, name) = pointer.rsplit_once('/').expect("a pointer has a slash");
     match request.pointer_mut(parent) {
@@ -84,7 +84,7 @@ pub fn remove(request: &Value, pointer: &str) -> String {
 }
 
 /// Returns the values to try in place of `ordinary`. The huge ones come last, so that snapshots contain the others.
-pub fn values(ordinary: &Value) -> Vec<String> {
+pub(super) fn values(ordinary: &Value) -> Vec<String> {
     let mut values = Vec::from(NUMBERS.map(String::from));
     values.extend(OTHER_VALUES.map(String::from));
     // The runtime accepts 100 levels, and the parser 127, of which each message around the value takes some.

@@ -19,7 +19,7 @@ const FAULT_FREE_PERIOD_MS: u64 = 10_000;
 impl SimulatedCluster {
     /// Asserts that all brokers commit the same entries in the same order, and that no two acknowledged messages of a
     /// key have the same offset.
-    pub fn check_invariants(&mut self) {
+    pub(super) fn check_invariants(&mut self) {
         for (node, broker) in self.brokers.iter().enumerate() {
             let Some(broker) = broker else { continue };
             for (shard_index, shard) in broker.shards.iter().enumerate() {
@@ -82,7 +82,7 @@ impl SimulatedCluster {
     }
 
     /// Ends all faults, and asserts that every broker then has all committed entries.
-    pub fn assert_converges(&mut self) {
+    pub(super) fn assert_converges(&mut self) {
         self.rates = FaultRates::default();
         self.cut_links.clear();
         self.send_delays.fill(Duration::ZERO);

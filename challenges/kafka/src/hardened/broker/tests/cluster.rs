@@ -22,7 +22,7 @@ use crate::hardened::wire::{AppendEntries, Batch};
 
 /// A call to lin-kv that performs a compare-and-set on a leadership record. The call may take effect after its caller
 /// has been killed.
-pub struct LinKvCall {
+pub(super) struct LinKvCall {
     /// The calling node and its incarnation number, which increases with each restart.
     caller: Member,
     pub proposal: Proposal,
@@ -43,7 +43,7 @@ struct InFlightMessage {
 
 /// Counts of events in a run. The tests use these counts to verify that the faults had an effect.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct EventCounts {
+pub(super) struct EventCounts {
     pub kills: u64,
     /// The number of changes to leadership records.
     pub leadership_changes: u64,
@@ -63,7 +63,7 @@ impl AddAssign for EventCounts {
     }
 }
 
-pub struct SimulatedCluster {
+pub(super) struct SimulatedCluster {
     pub rng: ChaCha8Rng,
     pub now: Instant,
     pub rates: FaultRates,
@@ -112,7 +112,7 @@ pub struct SimulatedCluster {
 }
 
 impl SimulatedCluster {
-    pub fn new(seed: u64, node_count: usize, replicas: usize, rates: FaultRates) -> Self {
+    pub(super) fn new(seed: u64, node_count: usize, replicas: usize, rates: FaultRates) -> Self {
         let now = Instant::now();
         let settings = Settings {
             replicas: Some(replicas),
@@ -156,7 +156,7 @@ impl SimulatedCluster {
 
     /// Advances time by one millisecond. In this step, each node receives a request from a client with
     /// probability `send_probability`.
-    pub fn step(&mut self, send_probability: f64) {
+    pub(super) fn step(&mut self, send_probability: f64) {
         self.now += Duration::from_millis(1);
         self.inject_faults();
         for node in 0..self.brokers.len() {
@@ -318,7 +318,7 @@ impl SimulatedCluster {
         }
     }
 
-    pub fn member(&self, node: usize) -> Member {
+    pub(super) fn member(&self, node: usize) -> Member {
         Member {
             node,
             incarnation: self.incarnations[node],

@@ -11,7 +11,7 @@ use crate::hardened::leadership::Leadership;
 
 /// The frequency of each fault, and the message delay.
 #[derive(Clone, Copy, Default)]
-pub struct FaultRates {
+pub(super) struct FaultRates {
     /// Fraction of messages that are lost.
     pub loss: f64,
     /// Fraction of messages that are delivered twice.
@@ -47,7 +47,7 @@ const MAX_DOWNTIME_MS: u64 = 3000;
 
 impl SimulatedCluster {
     /// Injects random faults for the current millisecond.
-    pub fn inject_faults(&mut self) {
+    pub(super) fn inject_faults(&mut self) {
         let node_count = self.brokers.len();
         if self.rng.random_bool(self.rates.cuts) {
             let sender = self.rng.random_range(0..node_count);
@@ -87,7 +87,7 @@ impl SimulatedCluster {
     /// With probability `rates.leader_kills`, this method provokes the worst case, in which the new follower has to
     /// take over as leader. It schedules a kill of the current leader, and isolates a random subset of the old
     /// followers.
-    pub fn maybe_schedule_leader_kill(&mut self, previous_record: &Leadership) {
+    pub(super) fn maybe_schedule_leader_kill(&mut self, previous_record: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
         }
@@ -103,7 +103,7 @@ impl SimulatedCluster {
 
     /// Returns the arrival times of a message that is sent now. A lost message has no arrival time, and a duplicated
     /// message can have two.
-    pub fn arrival_times(&mut self) -> Vec<Instant> {
+    pub(super) fn arrival_times(&mut self) -> Vec<Instant> {
         let copies = 1 + usize::from(self.rng.random_bool(self.rates.duplication));
         let mut arrival_times = Vec::new();
         for _ in 0..copies {
@@ -120,7 +120,7 @@ impl SimulatedCluster {
         arrival_times
     }
 
-    pub fn isolate(&mut self, node: usize) {
+    pub(super) fn isolate(&mut self, node: usize) {
         for other in 0..self.brokers.len() {
             self.cut_links.extend([(node, other), (other, node)]);
         }

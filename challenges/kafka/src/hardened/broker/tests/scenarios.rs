@@ -15,7 +15,7 @@ const NORMAL_LATENCY_MS: u64 = 15;
 const LOADS: [f64; 2] = [0.0, 0.02];
 
 impl SimulatedCluster {
-    pub fn healthy(node_count: usize) -> Self {
+    pub(super) fn healthy(node_count: usize) -> Self {
         let rates = FaultRates {
             max_delay_ms: 2,
             ..FaultRates::default()
@@ -25,13 +25,13 @@ impl SimulatedCluster {
         cluster
     }
 
-    pub fn run(&mut self, duration_ms: u64, load: f64) {
+    pub(super) fn run(&mut self, duration_ms: u64, load: f64) {
         for _ in 0..duration_ms {
             self.step(load);
         }
     }
 
-    pub fn key_of(&self, shard: usize) -> String {
+    pub(super) fn key_of(&self, shard: usize) -> String {
         (0..100)
             .map(|key| format!("key {key}"))
             .find(|key| placement::shard_of(key, self.brokers.len()) == shard)
@@ -39,7 +39,7 @@ impl SimulatedCluster {
     }
 
     /// Asserts that each of the nodes gets a message committed in every shard within the time.
-    pub fn assert_serve(&mut self, nodes: &[usize], within_ms: u64) {
+    pub(super) fn assert_serve(&mut self, nodes: &[usize], within_ms: u64) {
         let mut offsets = Vec::new();
         for &node in nodes {
             for shard in 0..self.brokers.len() {
@@ -61,7 +61,7 @@ impl SimulatedCluster {
     }
 
     /// Asserts that the nodes serve at their normal latency for 10 s, in which no record changes.
-    pub fn assert_settled(&mut self, nodes: &[usize], load: f64) {
+    pub(super) fn assert_settled(&mut self, nodes: &[usize], load: f64) {
         let records = self.lin_kv_records.clone();
         for _ in 0..5 {
             self.assert_serve(nodes, NORMAL_LATENCY_MS);
@@ -70,7 +70,7 @@ impl SimulatedCluster {
         assert_eq!(self.lin_kv_records, records);
     }
 
-    pub fn assert_initial_placement(&self) {
+    pub(super) fn assert_initial_placement(&self) {
         for (shard, record) in self.lin_kv_records.iter().enumerate() {
             assert_eq!(record.leader.node, shard);
             for node in placement::replicas(shard, self.brokers.len(), 3) {
@@ -79,7 +79,7 @@ impl SimulatedCluster {
         }
     }
 
-    pub fn stop_for(&mut self, node: usize, duration_ms: u64) {
+    pub(super) fn stop_for(&mut self, node: usize, duration_ms: u64) {
         self.brokers[node] = None;
         self.restart_at[node] = self.now + Duration::from_millis(duration_ms);
     }

@@ -12,13 +12,13 @@ use crate::hardened::wire::{Ack, Batch};
 
 const TICK: Duration = Duration::from_millis(10);
 
-pub struct SingleBroker {
+pub(super) struct SingleBroker {
     pub broker: Broker,
     pub now: Instant,
 }
 
 /// Returns the identity of `node` in its first incarnation.
-pub fn first_incarnation_of(node: usize) -> Member {
+pub(super) fn first_incarnation_of(node: usize) -> Member {
     Member {
         node,
         incarnation: 1,
@@ -26,7 +26,7 @@ pub fn first_incarnation_of(node: usize) -> Member {
 }
 
 /// Creates an empty batch whose sender has the given incarnation.
-pub fn empty_batch(incarnation: u64) -> Batch {
+pub(super) fn empty_batch(incarnation: u64) -> Batch {
     Batch {
         incarnation,
         ..Batch::default()
@@ -34,7 +34,7 @@ pub fn empty_batch(incarnation: u64) -> Batch {
 }
 
 /// Creates a batch that acknowledges the initial record and the empty journal of shard 0.
-pub fn caught_up_batch(incarnation: u64) -> Batch {
+pub(super) fn caught_up_batch(incarnation: u64) -> Batch {
     let ack = Ack {
         version: 0,
         epoch: 0,
@@ -49,7 +49,7 @@ pub fn caught_up_batch(incarnation: u64) -> Batch {
 
 impl SingleBroker {
     /// Starts a broker with the default settings (three replicas per shard), and discards its initial messages.
-    pub fn start(node: usize, node_count: usize) -> Self {
+    pub(super) fn start(node: usize, node_count: usize) -> Self {
         let now = Instant::now();
         let mut broker = Broker::new(node, node_count, Settings::default());
         broker.start(1, now);
@@ -58,18 +58,18 @@ impl SingleBroker {
     }
 
     /// Returns the broker's current leadership record for shard 0.
-    pub fn leadership(&self) -> Leadership {
+    pub(super) fn leadership(&self) -> Leadership {
         let record = self.broker.shards[0].leadership.clone();
         record.expect("a broker that has never restarted has a leadership record")
     }
 
-    pub fn receive(&mut self, node: usize, batch: Batch) {
+    pub(super) fn receive(&mut self, node: usize, batch: Batch) {
         self.broker.receive(node, batch, self.now);
     }
 
     /// Returns the batch that the broker would now send to `node`, or an empty batch if there is none. Discards the
     /// batches for other nodes.
-    pub fn take_batch_for(&mut self, node: usize) -> Batch {
+    pub(super) fn take_batch_for(&mut self, node: usize) -> Batch {
         self.broker
             .take_due_batches(self.now)
             .into_iter()
@@ -80,7 +80,7 @@ impl SingleBroker {
 
     /// Advances time by `duration_ms`, during which the broker receives nothing. Returns the batches that the broker
     /// sends to `node`.
-    pub fn batches_sent_within(&mut self, duration_ms: u64, node: usize) -> Vec<Batch> {
+    pub(super) fn batches_sent_within(&mut self, duration_ms: u64, node: usize) -> Vec<Batch> {
         let tick = |_| {
             self.now += Duration::from_millis(10);
             self.broker.handle_timers(self.now);
@@ -92,7 +92,7 @@ impl SingleBroker {
     /// Advances time until the broker proposes a new leadership record for shard 0, and returns that record. Returns
     /// `None` if the broker proposes none within `duration_ms`. Meanwhile, only `replying_nodes` acknowledge the
     /// broker's messages.
-    pub fn run_until_proposal(
+    pub(super) fn run_until_proposal(
         &mut self,
         duration_ms: u64,
         replying_nodes: &[usize],

@@ -121,7 +121,7 @@ struct Block {
 impl<'a> UniqueWrites<'a> {
     /// Finds the call that sets each value. The history has `value_count` distinct values. Returns
     /// `None` if two calls set the same value, or if a call sets the initial value again.
-    pub fn new(calls: &'a [Call], value_count: usize) -> Option<UniqueWrites<'a>> {
+    pub(super) fn new(calls: &'a [Call], value_count: usize) -> Option<UniqueWrites<'a>> {
         let mut setters = vec![None; value_count];
         for (index, call) in calls.iter().enumerate() {
             let Some(value) = call.op.written_value() else {
@@ -137,7 +137,7 @@ impl<'a> UniqueWrites<'a> {
 
     /// Returns a linearization of the calls that took effect, or the first call that cannot be
     /// linearized.
-    pub fn linearize(&self) -> Result<Vec<usize>, Violation> {
+    pub(super) fn linearize(&self) -> Result<Vec<usize>, Violation> {
         let mut conflict = match self.blocks_until(usize::MAX) {
             Ok((prefix, blocks)) => return Ok(prefix.linearization(blocks)),
             Err(conflict) => conflict,

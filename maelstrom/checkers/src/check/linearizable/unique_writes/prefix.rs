@@ -32,7 +32,7 @@ struct ValueUses {
 }
 
 /// The history up to time `end`.
-pub struct Prefix<'a> {
+pub(super) struct Prefix<'a> {
     /// All calls of the history (including reads), and the setter of each value.
     writes: &'a UniqueWrites<'a>,
     end: usize,
@@ -45,7 +45,7 @@ pub struct Prefix<'a> {
 impl<'a> Prefix<'a> {
     /// Determines which values are needed, and which call replaced each value. Returns a conflict
     /// if a needed value was never set, or if two calls replaced the same value.
-    pub fn new(writes: &'a UniqueWrites<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
+    pub(super) fn new(writes: &'a UniqueWrites<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
         let mut prefix = Prefix {
             writes,
             end,
@@ -172,7 +172,7 @@ impl<'a> Prefix<'a> {
 
     /// Returns the blocks in arbitrary order. Returns a conflict if the calls within a block
     /// contradict real time, or if compare-and-sets form a cycle.
-    pub fn blocks(&self) -> Result<Vec<Block>, Conflict> {
+    pub(super) fn blocks(&self) -> Result<Vec<Block>, Conflict> {
         let ValueUses {
             first_read,
             replaced_by,
@@ -260,7 +260,7 @@ impl<'a> Prefix<'a> {
     }
 
     /// Returns the conflict for two blocks, each of which must come before the other.
-    pub fn interleaving_conflict(&self, a: Block, b: Block) -> Conflict {
+    pub(super) fn interleaving_conflict(&self, a: Block, b: Block) -> Conflict {
         // Finds a call in `a` that returned before a call in `b` was invoked, which forces `a`
         // before `b`. Returns `None` if `a` starts with the initial value, because that block comes
         // first regardless of return times.
@@ -397,7 +397,7 @@ impl<'a> Prefix<'a> {
 
     /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
     /// their latest invocation. This preserves the real-time order between any two blocks.
-    pub fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
+    pub(super) fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
         blocks.sort_unstable_by_key(|block| {
             block.earliest_return.time + block.latest_invocation.time
         });

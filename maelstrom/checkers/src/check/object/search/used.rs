@@ -24,7 +24,7 @@ impl UsedCalls {
     }
 
     /// Returns whether this set includes all calls of `other`.
-    pub fn includes(&self, other: &UsedCalls) -> bool {
+    pub(super) fn includes(&self, other: &UsedCalls) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
             || other
                 .0
@@ -34,7 +34,7 @@ impl UsedCalls {
 
     /// Returns this set with `call` added. Returns `None` if `call` is not the first unused call of
     /// its group.
-    pub fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
+    pub(super) fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
         if self.count(call.group) != call.rank {
             return None;
         }
@@ -50,7 +50,7 @@ impl UsedCalls {
     ///
     /// `layer` identifies the next answered call that the search must linearize. An unanswered call
     /// is a candidate only if it was invoked before that answered call returned.
-    pub fn candidates(&self, call_index: &CallIndex, layer: u32) -> Vec<u32> {
+    pub(super) fn candidates(&self, call_index: &CallIndex, layer: u32) -> Vec<u32> {
         let mut calls: Vec<u32> = (0..)
             .zip(&call_index.groups)
             .filter_map(|(group, calls)| calls.get(self.count(group) as usize).copied())

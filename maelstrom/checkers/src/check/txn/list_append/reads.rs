@@ -16,7 +16,7 @@ use crate::check::txn::words::{format_list, format_transaction};
 use crate::edn::Value;
 
 /// Adds all non-cycle anomalies to `anomalies`.
-pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut Anomalies) {
+pub(super) fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut Anomalies) {
     for (key, key_versions) in versions.keys() {
         find_incompatible_orders(txns, key, key_versions, anomalies);
         find_dirty_updates(txns, key, key_versions, anomalies);

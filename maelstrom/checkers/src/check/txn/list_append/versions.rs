@@ -18,7 +18,7 @@ const UNKNOWN_LENGTH: u32 = u32::MAX;
 
 /// Returns the elements of a read's result, or `None` if the result is not a list. `nil` counts as
 /// the empty list.
-pub fn as_list(value: &Value) -> Option<&[Value]> {
+pub(super) fn as_list(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
         value => value.as_seq(),
@@ -27,7 +27,7 @@ pub fn as_list(value: &Value) -> Option<&[Value]> {
 
 /// The versions, writers and readers of one key.
 #[derive(Clone, Debug, Default)]
-pub struct ListVersions<'h> {
+pub(super) struct ListVersions<'h> {
     /// The longest list that was read. Its elements are in append order.
     pub elements: &'h [Value],
     /// For each element of the longest list, the append that wrote it, or `None` if no transaction
@@ -57,7 +57,7 @@ pub struct ListVersions<'h> {
 
 impl<'h> ListVersions<'h> {
     /// Returns the append that wrote `element`.
-    pub fn writer(&self, element: &Value) -> Option<Access> {
+    pub(super) fn writer(&self, element: &Value) -> Option<Access> {
         let index = self
             .appends
             .binary_search_by_key(&element, |&(appended, _)| appended)
@@ -67,12 +67,12 @@ impl<'h> ListVersions<'h> {
     }
 
     /// Returns the append that extended the list to `length` elements.
-    pub fn writer_of_version(&self, length: usize) -> Option<Access> {
+    pub(super) fn writer_of_version(&self, length: usize) -> Option<Access> {
         self.writers[length.checked_sub(1)?]
     }
 
     /// Returns the reads that observed the version with this length.
-    pub fn readers_at(&self, length: usize) -> impl Iterator<Item = Access> {
+    pub(super) fn readers_at(&self, length: usize) -> impl Iterator<Item = Access> {
         let length = length as u32;
         let start = self
             .readers
@@ -176,7 +176,7 @@ impl<'h> ListVersions<'h> {
 
 /// The versions of every key.
 #[derive(Clone, Debug, Default)]
-pub struct Versions<'h> {
+pub(super) struct Versions<'h> {
     keys: Vec<ListVersions<'h>>,
     /// One list length for every step of every transaction. For a read, it is the length of the
     /// version that was read. For an append, it is the length before the append.
@@ -188,7 +188,7 @@ pub struct Versions<'h> {
 impl<'h> Versions<'h> {
     /// Returns an error message if an element was appended to one list more than once. Such a
     /// history cannot be checked, because a read does not show which of the appends it observed.
-    pub fn describe_duplicate_append(&self, txns: &Transactions<'h>) -> Option<String> {
+    pub(super) fn describe_duplicate_append(&self, txns: &Transactions<'h>) -> Option<String> {
         let mut keys = self.keys.iter().zip(&txns.keys);
         keys.find_map(|(list, key)| {
             let (element, appends) = list.duplicate_append?;
@@ -205,7 +205,7 @@ impl<'h> Versions<'h> {
     /// # Errors
     ///
     /// Returns an error that names the first read whose result is not a list.
-    pub fn infer(txns: &Transactions<'h>) -> Result<Versions<'h>, String> {
+    pub(super) fn infer(txns: &Transactions<'h>) -> Result<Versions<'h>, String> {
         let mut keys = collect_appends_and_longest_lists(txns)?;
         let mut starts = Vec::with_capacity(txns.all.len());
         let mut step_count = 0;
@@ -243,25 +243,30 @@ impl<'h> Versions<'h> {
     }
 
     /// Returns the versions of a key.
-    pub fn key(&self, key: Key) -> &ListVersions<'h> {
+    pub(super) fn key(&self, key: Key) -> &ListVersions<'h> {
         &self.keys[key as usize]
     }
 
     /// Returns every key with its versions.
-    pub fn keys(&self) -> impl Iterator<Item = (Key, &ListVersions<'h>)> {
+    pub(super) fn keys(&self) -> impl Iterator<Item = (Key, &ListVersions<'h>)> {
         (0..).zip(&self.keys)
     }
 
     /// For a read, returns the length of the version that was read. For an append, returns the
     /// length before the append. Returns `None` for a read whose last element is not in the longest
     /// list.
-    pub fn observed_length(&self, step: Access) -> Option<usize> {
+    pub(super) fn observed_length(&self, step: Access) -> Option<usize> {
         let length = self.lengths[self.starts[step.node()] as usize + step.step()];
         (length != UNKNOWN_LENGTH).then_some(length as usize)
     }
 
     /// Returns the append that wrote the last element of a read's result. `last` is that element.
-    pub fn writer_of_last_element(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
+    pub(super) fn writer_of_last_element(
+        &self,
+        read: Access,
+        key: Key,
+        last: &Value,
+    ) -> Option<Access> {
         let key = self.key(key);
         match self.observed_length(read) {
             Some(length) => key.writer_of_version(length),
@@ -271,7 +276,7 @@ impl<'h> Versions<'h> {
 
     /// Returns an error message if a key's list contains a *phantom*: an element that no
     /// transaction appended. Skips any key that has `incompatible_reads`.
-    pub fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
+    pub(super) fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
         for (list, key) in self.keys.iter().zip(&txns.keys) {
             if list.incompatible_reads.is_none()
                 && let Some(position) = list.writers.iter().position(Option::is_none)

@@ -16,7 +16,7 @@ use crate::history::describe_key;
 ///
 /// Returns a note for the user if some read returned a value that no transaction wrote. Maelstrom
 /// does not treat such a read as an anomaly, because the value may predate the history.
-pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
+pub(super) fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
     let writes = index_writes(txns);
     let mut read_count = 0;
     let mut unwritten_reads = Vec::new();

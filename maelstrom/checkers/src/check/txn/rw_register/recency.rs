@@ -13,7 +13,7 @@ use crate::edn::Value;
 /// Calls `yield_pair` for each pair of versions whose order follows from real time. `yield_pair`
 /// receives the key, the earlier version, the later version, and the history indices of the two
 /// transactions that prove the order. Pairs that follow by transitivity are omitted.
-pub fn for_each_ordered_version_pair<'h>(
+pub(super) fn for_each_ordered_version_pair<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {

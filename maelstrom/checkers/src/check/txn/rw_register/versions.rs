@@ -50,7 +50,7 @@ impl<'h> Register<'h> {
 
 /// The versions of every key.
 #[derive(Clone, Debug, Default)]
-pub struct Versions<'h>(Vec<Register<'h>>);
+pub(super) struct Versions<'h>(Vec<Register<'h>>);
 
 impl<'h> Versions<'h> {
     /// Infers the version order. If the versions of any key form a cycle, this function reports an
@@ -59,7 +59,7 @@ impl<'h> Versions<'h> {
     /// If `use_real_time` is set, the order is also inferred from real time. Suppose that
     /// transaction A completes before transaction B begins. If A read or wrote a key, then A's
     /// version precedes the version that B read.
-    pub fn infer(
+    pub(super) fn infer(
         txns: &Transactions<'h>,
         use_real_time: bool,
         anomalies: &mut Anomalies,
@@ -115,14 +115,14 @@ impl<'h> Versions<'h> {
     }
 
     /// Returns the writes of a version.
-    pub fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
+    pub(super) fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         accesses_to(&self.0[key as usize].writers, version)
             .iter()
             .map(|&(_, writer)| writer)
     }
 
     /// Returns the reads of a version.
-    pub fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
+    pub(super) fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         accesses_to(&self.0[key as usize].readers, version)
             .iter()
             .map(|&(_, reader)| reader)
@@ -130,14 +130,18 @@ impl<'h> Versions<'h> {
 
     /// Returns the direct predecessors of a version. The initial version, which precedes all
     /// others, is not included.
-    pub fn predecessors(&self, key: Key, version: &Value) -> impl Iterator<Item = &'h Value> {
+    pub(super) fn predecessors(
+        &self,
+        key: Key,
+        version: &Value,
+    ) -> impl Iterator<Item = &'h Value> {
         let predecessors = self.0[key as usize].predecessors.get(version);
         predecessors.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
     /// Returns an error message if a version that was read has several writers. The source of that
     /// read is then ambiguous.
-    pub fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
+    pub(super) fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
         for (register, key) in self.0.iter().zip(&txns.keys) {
             for writes in register.writers.chunk_by(|(a, _), (b, _)| a == b) {
                 let (value, _) = writes[0];

@@ -35,13 +35,13 @@ use super::anomaly::{Class, Order, Shape};
 use super::components::{Components, cyclic_components};
 use super::graph::{Graph, Node, Relation, Relations};
 use super::order::RealTime;
-pub use paths::PathFinder;
+pub(crate) use paths::PathFinder;
 use paths::pivots_on_cycles;
 
 /// A dependency cycle. Each transaction depends on the previous transaction, and the first
 /// transaction depends on the last.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cycle {
+pub(super) struct Cycle {
     /// The class, as determined by the relations of the links.
     pub class: Class,
     /// The transactions, without repetition.
@@ -53,7 +53,7 @@ pub struct Cycle {
 /// Finds cycles, using both the links of `graph` and the real-time order. Each component yields at
 /// most one cycle per class. A cycle is omitted if another cycle in the same component already
 /// implies its class.
-pub fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
+pub(super) fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
     let mut local_index = vec![0; graph.node_count()];
     let mut cycles = Vec::new();
     for nodes in cyclic_components(graph, real_time) {

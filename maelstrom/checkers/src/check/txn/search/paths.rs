@@ -25,7 +25,7 @@ const MAX_EDGES_VISITED: usize = 1_000_000;
 /// The function takes O(edges × pivots / 128) time in the worst case. It takes O(edges + pivots)
 /// time if the two ends of each pivot are close in the topological order. That is the case when the
 /// two ends are transactions that access the same key at about the same time.
-pub fn pivots_on_cycles(
+pub(super) fn pivots_on_cycles(
     node_count: usize,
     pivots: &[(usize, usize)],
     edges: &[(usize, usize)],
@@ -97,7 +97,7 @@ struct Visit {
 }
 
 /// Reusable state for repeated breadth-first searches in one graph.
-pub struct PathFinder {
+pub(crate) struct PathFinder {
     /// For each node, the targets of its outgoing edges.
     successors: Vec<Vec<usize>>,
     /// For each node, the last visit by any search.
@@ -110,7 +110,10 @@ pub struct PathFinder {
 
 impl PathFinder {
     /// Builds a graph with `node_count` nodes and the given edges.
-    pub fn new(node_count: usize, edges: impl Iterator<Item = (usize, usize)>) -> PathFinder {
+    pub(crate) fn new(
+        node_count: usize,
+        edges: impl Iterator<Item = (usize, usize)>,
+    ) -> PathFinder {
         let mut successors = vec![Vec::new(); node_count];
         for (source, target) in edges {
             successors[source].push(target);
@@ -126,7 +129,7 @@ impl PathFinder {
     /// Returns the nodes of the shortest cycle that contains one of the `pivots` and satisfies
     /// `is_acceptable`. The caller must pass only pivots that lie on some cycle. If the searches
     /// exceed `MAX_EDGES_VISITED`, this method returns the shortest cycle found so far.
-    pub fn shortest_cycle(
+    pub(crate) fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,
         is_acceptable: impl Fn(&[usize]) -> bool,

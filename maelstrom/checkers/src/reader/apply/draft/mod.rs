@@ -36,7 +36,7 @@ pub(super) struct DraftEntry {
 }
 
 impl DraftEntry {
-    pub fn new(dialect: &Dialect) -> DraftEntry {
+    pub(super) fn new(dialect: &Dialect) -> DraftEntry {
         let sentinel = ResolvedField {
             field: Field::Other,
             rank: Rank::Fallback,
@@ -53,7 +53,7 @@ impl DraftEntry {
         }
     }
 
-    pub fn reset(&mut self, line: u32) {
+    pub(super) fn reset(&mut self, line: u32) {
         self.line = line;
         self.fields.truncate(1);
         self.positions = [0; FIELD_COUNT];
@@ -62,7 +62,7 @@ impl DraftEntry {
     /// Returns whether the map is an operation rather than metadata such as a file header. A map is
     /// an operation if it has a process. It is also an operation if it has a function together with
     /// at least one value, key or time.
-    pub fn is_operation(&self) -> bool {
+    fn is_operation(&self) -> bool {
         use Field::{Answer, End, Key, Start, Time, Value};
         let has = |field| !self.get(field).is_absent();
         has(Field::Process)
@@ -72,7 +72,7 @@ impl DraftEntry {
     /// Adds a field. If two fields have the same meaning, the field with the higher rank takes
     /// precedence. A rank measures how certain the meaning is. If the ranks are equal, the field
     /// that the dialect defined first takes precedence.
-    pub fn set(&mut self, resolved_field: ResolvedField, value: Cell) {
+    pub(super) fn set(&mut self, resolved_field: ResolvedField, value: Cell) {
         let position = &mut self.positions[resolved_field.field as usize];
         let (current_field, current_value) = &self.fields[*position];
         let takes_precedence = match resolved_field.rank.cmp(&current_field.rank) {
@@ -104,7 +104,7 @@ impl DraftEntry {
         );
     }
 
-    pub fn get(&self, field: Field) -> Cell {
+    fn get(&self, field: Field) -> Cell {
         let (_, value) = self.fields[self.positions[field as usize]];
         value
     }
@@ -121,7 +121,7 @@ impl DraftEntry {
     /// # Errors
     ///
     /// Returns an error if a field cannot be interpreted. The error names the field.
-    pub fn finish(&mut self, transcript: &mut Transcript) -> Result<(), String> {
+    pub(super) fn finish(&mut self, transcript: &mut Transcript) -> Result<(), String> {
         self.normalize_fields(transcript);
         let kind = self.take_kind(transcript)?;
         let is_single_entry = self.is_single_entry_operation(kind, self.has_invocations);

@@ -103,13 +103,13 @@ pub(super) struct MissedWrite<'a> {
 
 impl<'a> Anomaly<'a> {
     /// Builds the explanation from an attribution for this example.
-    pub fn explain(&self, mut attribution: Attribution<'_>) -> Diagnosis {
+    pub(super) fn explain(&self, mut attribution: Attribution<'_>) -> Diagnosis {
         attribution.clause = attribution.clause.or_else(|| self.detail.clone());
         attribution.explain(&self.name, &self.claim)
     }
 
     /// Returns the node whose read lacks values, if that is all that is wrong with it.
-    pub fn lagging_node(&self) -> Option<String> {
+    pub(super) fn lagging_node(&self) -> Option<String> {
         let records = self.draft.records;
         match *self.symptoms.first()? {
             Symptom::MissingElement(missing) => Some(records.node(missing.read)),

@@ -33,7 +33,7 @@ pub(super) struct Aims<'a> {
 }
 
 impl<'a> Aims<'a> {
-    pub fn of(records: &'a Records<'a>) -> Option<Aims<'a>> {
+    pub(super) fn of(records: &'a Records<'a>) -> Option<Aims<'a>> {
         let aims: Vec<(usize, Aim)> = records
             .history
             .iter()
@@ -43,7 +43,7 @@ impl<'a> Aims<'a> {
     }
 
     /// Returns the invocations of the writes at which the crashes were aimed.
-    pub fn writes(&self) -> impl Iterator<Item = &'a Operation> {
+    pub(super) fn writes(&self) -> impl Iterator<Item = &'a Operation> {
         self.aims
             .iter()
             .filter_map(|(_, aim)| self.records.history.get(aim.write))
@@ -54,7 +54,7 @@ impl<'a> Aims<'a> {
     /// A crash is innocent if a read returned the write after it. Of the others, the result is the crash that was aimed at
     /// the write, or else the next crash of the node that got the write. That node may only have forwarded the write, so an
     /// earlier crash of another holder takes precedence, unless the write may have lasted until all holders crashed.
-    pub fn crash_after(&self, write: &Operation, missed_at: Duration) -> Option<Crash<'a>> {
+    pub(super) fn crash_after(&self, write: &Operation, missed_at: Duration) -> Option<Crash<'a>> {
         let records = self.records;
         let (write, _) = records.invocation_and_completion(write);
         let aimed_crash = self.aims.iter().find(|(_, aim)| aim.write == write.index);
@@ -147,10 +147,10 @@ impl<'a> Aims<'a> {
 
 impl Crash<'_> {
     /// The write, the read that returned it, and the crash.
-    pub const EVENTS_MAX: usize = 3;
+    pub(super) const EVENTS_MAX: usize = 3;
 
     /// Returns whether every holder crashed.
-    pub fn is_fatal(&self) -> bool {
+    pub(super) fn is_fatal(&self) -> bool {
         self.victims().count() == self.holders.len()
     }
 
@@ -185,7 +185,7 @@ impl Crash<'_> {
     }
 
     /// Returns whether a read of the history returned the write after the crash.
-    pub fn has_survived(&self, records: &Records<'_>) -> bool {
+    pub(super) fn has_survived(&self, records: &Records<'_>) -> bool {
         records
             .successes()
             .filter(|entry| entry.index > self.fault.index)
@@ -209,7 +209,7 @@ impl Crash<'_> {
     }
 
     /// Adds the events to `draft`, and blames the crash.
-    pub fn blame<'d>(&self, mut draft: Draft<'d>) -> Attribution<'d> {
+    pub(super) fn blame<'d>(&self, mut draft: Draft<'d>) -> Attribution<'d> {
         let records = draft.records;
         let mut subject = "a write".to_owned();
         if let Some(write) = records.workload.writes(self.write).next() {

@@ -21,14 +21,14 @@ pub(super) struct Moment {
 }
 
 impl Moment {
-    pub fn of_sending(message: &MessageRow) -> Moment {
+    pub(super) fn of_sending(message: &MessageRow) -> Moment {
         Moment {
             at_us: message.sent_us,
             order: 2 * message.sent_order,
         }
     }
 
-    pub fn of_arrival(message: &MessageRow) -> Option<Moment> {
+    pub(super) fn of_arrival(message: &MessageRow) -> Option<Moment> {
         Some(Moment {
             at_us: message.received_us?,
             order: 2 * message.received_order,
@@ -36,7 +36,7 @@ impl Moment {
     }
 
     /// Returns the moment before all messages at `time`.
-    pub fn before(time: Duration) -> Moment {
+    pub(super) fn before(time: Duration) -> Moment {
         Moment {
             at_us: time.as_micros() as i64,
             order: 0,
@@ -44,7 +44,7 @@ impl Moment {
     }
 
     /// Returns the moment after all messages at `time`.
-    pub fn after(time: Duration) -> Moment {
+    pub(super) fn after(time: Duration) -> Moment {
         Moment {
             order: u64::MAX,
             ..Moment::before(time)
@@ -67,7 +67,7 @@ pub(super) enum Item {
 
 impl Item {
     /// Returns the row of a message.
-    pub fn row(self) -> Option<Row> {
+    pub(super) fn row(self) -> Option<Row> {
         match self {
             Item::Message(row) => Some(row),
             _ => None,
@@ -98,7 +98,7 @@ pub(super) struct Activity<'a> {
 }
 
 impl<'a> Activity<'a> {
-    pub fn new(records: &'a Records<'a>, log: &'a Log) -> Activity<'a> {
+    pub(super) fn new(records: &'a Records<'a>, log: &'a Log) -> Activity<'a> {
         let table = records.table;
         // One reply answers a client's request and its relayed copies. In reverse, the original
         // comes last and stays.
@@ -120,39 +120,39 @@ impl<'a> Activity<'a> {
         }
     }
 
-    pub fn message(&self, row: Row) -> &'a MessageRow {
+    pub(super) fn message(&self, row: Row) -> &'a MessageRow {
         &self.records.table.rows[row]
     }
 
-    pub fn role(&self, endpoint: usize) -> EndpointRole {
+    pub(super) fn role(&self, endpoint: usize) -> EndpointRole {
         self.roles[endpoint]
     }
 
-    pub fn is_from_client(&self, row: Row) -> bool {
+    pub(super) fn is_from_client(&self, row: Row) -> bool {
         self.role(self.message(row).src) == EndpointRole::Client
     }
 
-    pub fn is_to_service(&self, row: Row) -> bool {
+    pub(super) fn is_to_service(&self, row: Row) -> bool {
         self.role(self.message(row).dest) == EndpointRole::Service
     }
 
     /// Returns the request that `row` answers, if it is a reply.
-    pub fn request_of(&self, row: Row) -> Option<Row> {
+    pub(super) fn request_of(&self, row: Row) -> Option<Row> {
         self.requests.get(&row).copied()
     }
 
     /// Returns a request and its reply.
-    pub fn with_reply(&self, row: Row) -> impl Iterator<Item = Row> {
+    pub(super) fn with_reply(&self, row: Row) -> impl Iterator<Item = Row> {
         [row].into_iter().chain(self.message(row).answer)
     }
 
     /// Returns the item that shows a request or a reply.
-    pub fn item(&self, row: Row) -> Item {
+    pub(super) fn item(&self, row: Row) -> Item {
         Item::Message(self.request_of(row).unwrap_or(row))
     }
 
     /// Returns the item that shows one of the run's faults.
-    pub fn fault_item(&self, fault: &FaultInterval) -> Option<Item> {
+    pub(super) fn fault_item(&self, fault: &FaultInterval) -> Option<Item> {
         let index = self
             .records
             .faults
@@ -162,14 +162,14 @@ impl<'a> Activity<'a> {
     }
 
     /// Returns the reply to a request. That of a relayed copy belongs to the original.
-    pub fn reply(&self, request: Row) -> Option<&'a MessageRow> {
+    pub(super) fn reply(&self, request: Row) -> Option<&'a MessageRow> {
         let reply = self.message(request).answer?;
         (self.request_of(reply) == Some(request)).then(|| self.message(reply))
     }
 
     /// Returns the place of an item's first line. A message appears when it arrived, because that
     /// order decides a race.
-    pub fn start(&self, item: Item) -> Moment {
+    pub(super) fn start(&self, item: Item) -> Moment {
         match item {
             Item::Message(row) => {
                 let message = self.message(row);
@@ -210,7 +210,7 @@ impl<'a> Activity<'a> {
     }
 
     /// Returns the moment at which an item's reply was sent, or else its start.
-    pub fn end(&self, item: Item) -> Moment {
+    pub(super) fn end(&self, item: Item) -> Moment {
         match item {
             Item::Message(row) => self.reply(row).map_or(self.start(item), Moment::of_sending),
             _ => self.start(item),
@@ -218,7 +218,11 @@ impl<'a> Activity<'a> {
     }
 
     /// Returns what a node received, sent and logged from the moment `from` on.
-    pub fn steps_from(&self, node: usize, from: Moment) -> impl Iterator<Item = &(Moment, Step)> {
+    pub(super) fn steps_from(
+        &self,
+        node: usize,
+        from: Moment,
+    ) -> impl Iterator<Item = &(Moment, Step)> {
         let steps = self.timelines[node].get_or_init(|| self.timeline(node));
         steps[steps.partition_point(|(moment, _)| *moment < from)..]
             .iter()
@@ -248,7 +252,7 @@ impl<'a> Activity<'a> {
     }
 
     /// Returns whether a request with a `msg_id` arrived, and a complete record has no reply to it.
-    pub fn is_unanswered(&self, row: Row) -> bool {
+    pub(super) fn is_unanswered(&self, row: Row) -> bool {
         let table = self.records.table;
         let request = self.message(row);
         // A retry may reuse its `msg_id`, so one reply answers every copy.
@@ -266,7 +270,7 @@ impl<'a> Activity<'a> {
 
     /// Returns whether two messages have the same sender, receiver and content, apart from their
     /// IDs.
-    pub fn is_repetition(&self, row: Row, other: Row) -> bool {
+    pub(super) fn is_repetition(&self, row: Row, other: Row) -> bool {
         let table = self.records.table;
         let [message, other] = [row, other].map(|row| self.message(row));
         message.src == other.src

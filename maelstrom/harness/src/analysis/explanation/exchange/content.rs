@@ -10,7 +10,7 @@ use crate::run::workload::{Effect, normalize};
 
 impl Activity<'_> {
     /// Returns the operation of a client's request, with its result if it has one.
-    pub fn operation(&self, row: Row) -> Option<Operation> {
+    pub(super) fn operation(&self, row: Row) -> Option<Operation> {
         let records = self.records;
         let request = self.message(row);
         if let Some(index) = request.operation {
@@ -26,7 +26,7 @@ impl Activity<'_> {
     }
 
     /// Returns the keys that a client's request reads or writes.
-    pub fn keys_of(&self, row: Row) -> Vec<Value> {
+    pub(super) fn keys_of(&self, row: Row) -> Vec<Value> {
         let mut keys = Vec::new();
         if let Some(operation) = self.operation(row) {
             for effect in self.records.workload.effects(&operation) {
@@ -41,7 +41,7 @@ impl Activity<'_> {
 
     /// Returns whether a client's request may change something: it writes, or its reply only
     /// acknowledges it.
-    pub fn is_update(&self, row: Row) -> bool {
+    pub(super) fn is_update(&self, row: Row) -> bool {
         let writes =
             |operation: Operation| self.records.workload.writes(&operation).next().is_some();
         self.operation(row).is_some_and(writes)
@@ -51,7 +51,7 @@ impl Activity<'_> {
     }
 
     /// Returns whether a node passed a client's request on unchanged.
-    pub fn is_forwarded(&self, row: Row) -> bool {
+    pub(super) fn is_forwarded(&self, row: Row) -> bool {
         let table = self.records.table;
         let request = self.message(row);
         let closing = self.closing(row);
@@ -63,13 +63,13 @@ impl Activity<'_> {
             })
     }
 
-    pub fn is_client_read(&self, row: Row) -> bool {
+    pub(super) fn is_client_read(&self, row: Row) -> bool {
         let reads = |operation: Operation| self.records.workload.reads(&operation).next().is_some();
         self.is_from_client(row) && !self.is_update(row) && self.operation(row).is_some_and(reads)
     }
 
     /// Returns whether a message is about one of `keys`.
-    pub fn has_any_key(&self, row: Row, keys: &[Value]) -> bool {
+    pub(super) fn has_any_key(&self, row: Row, keys: &[Value]) -> bool {
         keys.iter().any(|key| self.has_key(row, key))
     }
 
@@ -88,7 +88,7 @@ impl Activity<'_> {
     }
 
     /// Returns whether a message has a client's `value` for `key`.
-    pub fn has_value(&self, row: Row, key: &Value, value: &Value) -> bool {
+    pub(super) fn has_value(&self, row: Row, key: &Value, value: &Value) -> bool {
         if !self.has_text(row, value) {
             return false;
         }

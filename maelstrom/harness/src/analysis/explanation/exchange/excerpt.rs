@@ -33,7 +33,7 @@ impl Excerpt {
 
 impl Scope<'_> {
     /// Returns the anchors, and as much of both ends of each strand as fits.
-    pub fn excerpt(&self, strands: &[Strand]) -> Excerpt {
+    pub(super) fn excerpt(&self, strands: &[Strand]) -> Excerpt {
         let mut all: Vec<(Moment, Item)> = strands
             .iter()
             .flatten()

@@ -53,7 +53,7 @@ pub(super) struct Scope<'a> {
 
 impl<'a> Scope<'a> {
     /// Returns `None` if the failure cites no message.
-    pub fn of(activity: &'a Activity<'a>, warnings: &[Warning]) -> Option<Scope<'a>> {
+    pub(super) fn of(activity: &'a Activity<'a>, warnings: &[Warning]) -> Option<Scope<'a>> {
         let headline = headline(activity, warnings);
         let named_operations = operations_in(&headline);
         let mut anchors = cited_items(activity, warnings, &named_operations);
@@ -134,7 +134,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Returns the names of the nodes, in display order.
-    pub fn node_names(&self) -> Vec<String> {
+    pub(super) fn node_names(&self) -> Vec<String> {
         let table = self.activity.records.table;
         table
             .order()
@@ -145,7 +145,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Returns the line above the exchange.
-    pub fn heading(&self) -> String {
+    pub(super) fn heading(&self) -> String {
         let keys: Vec<String> = self.subject.keys().iter().map(Value::to_prose).collect();
         let topic = if matches!(self.topic, Topic::Request(_)) {
             String::new()
@@ -162,7 +162,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Returns the entry `subject` of `results.json`.
-    pub fn to_json(&self) -> Json {
+    pub(super) fn to_json(&self) -> Json {
         let keys: Vec<Json> = self
             .subject
             .keys()

@@ -26,7 +26,7 @@ const FIELDS_WIDTH_MIN: usize = 36;
 
 impl Scope<'_> {
     /// Returns the lines of `items` in the order of the record.
-    pub fn lines(&self, items: &BTreeSet<Item>) -> Vec<(Moment, ExchangeEvent)> {
+    pub(super) fn lines(&self, items: &BTreeSet<Item>) -> Vec<(Moment, ExchangeEvent)> {
         let activity = self.activity;
         let page = Page::new(self, items);
         let mut lines = Vec::new();

@@ -26,12 +26,12 @@ const HOPS_MAX: usize = 2;
 
 impl Activity<'_> {
     /// Returns the work for a request, including that of the peers for which its node waited.
-    pub fn work_for(&self, request: Row) -> BTreeSet<Item> {
+    pub(super) fn work_for(&self, request: Row) -> BTreeSet<Item> {
         self.follow(request, &self.keys_of(request), HOPS_MAX)
     }
 
     /// Returns the moment of a request's reply, or else of its timeout.
-    pub fn closing(&self, request: Row) -> Moment {
+    pub(super) fn closing(&self, request: Row) -> Moment {
         let message = self.message(request);
         match self.records.answer(message) {
             Some(reply) => Moment::of_sending(reply),
@@ -40,7 +40,7 @@ impl Activity<'_> {
     }
 
     /// Returns the clients' requests that were open when a node sent `message`.
-    pub fn open_requests(&self, message: Row) -> Vec<Row> {
+    pub(super) fn open_requests(&self, message: Row) -> Vec<Row> {
         let sending = Moment::of_sending(self.message(message));
         self.records
             .open_requests(message)

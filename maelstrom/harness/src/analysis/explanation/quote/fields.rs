@@ -30,7 +30,11 @@ pub(in crate::analysis::explanation) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    pub fn of(subject: &'a Subject, table: &MessageTable, message: &MessageRow) -> Fields<'a> {
+    pub(crate) fn of(
+        subject: &'a Subject,
+        table: &MessageTable,
+        message: &MessageRow,
+    ) -> Fields<'a> {
         let mut body = match table.body(message).parse() {
             Ok(Json::Object(body)) => body,
             _ => serde_json::Map::new(),
@@ -62,7 +66,7 @@ impl<'a> Fields<'a> {
 
     /// Removes the lists that the reply repeats with its results filled in, such as the steps of a
     /// transaction.
-    pub fn without_those_in(mut self, reply: &Fields<'_>) -> Fields<'a> {
+    pub(crate) fn without_those_in(mut self, reply: &Fields<'_>) -> Fields<'a> {
         self.fields.retain(|(name, request)| {
             let mut results = reply.fields.iter().filter(|(other, _)| other == name);
             !(request.is_array() && results.any(|(_, result)| completes(result, request)))
@@ -72,7 +76,7 @@ impl<'a> Fields<'a> {
 
     /// Returns ever shorter texts that each have all fields. The first also has the ID of a
     /// request.
-    pub fn renderings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn renderings(&self) -> impl Iterator<Item = String> {
         let id = if self.id.starts_with(" msg_id") {
             &self.id
         } else {
@@ -86,7 +90,7 @@ impl<'a> Fields<'a> {
 
     /// Returns the fullest text of at most `room` characters. The fields about the subject stay
     /// even if they do not fit.
-    pub fn fitted(mut self, room: usize) -> String {
+    pub(crate) fn fitted(mut self, room: usize) -> String {
         let fits = |text: &String| text.chars().count() <= room;
         let with_id = self.render(VALUE_LEN_MAX) + &self.id;
         let abridged = VALUE_LENS.map(|len| self.render(len));

@@ -45,12 +45,12 @@ impl Relevance {
 
 impl Subject {
     /// Returns a message's body with its type first, and without its IDs.
-    pub fn quote_message(&self, table: &MessageTable, row: &MessageRow) -> String {
+    pub(super) fn quote_message(&self, table: &MessageTable, row: &MessageRow) -> String {
         self.quote_without(table, row, &["msg_id", "in_reply_to"])
     }
 
     /// Like `quote_message`, but ends with the `msg_id`, which may be all that tells a client's request from another.
-    pub fn quote_request(&self, table: &MessageTable, row: &MessageRow) -> String {
+    pub(super) fn quote_request(&self, table: &MessageTable, row: &MessageRow) -> String {
         self.quote_without(table, row, &[])
     }
 
@@ -73,7 +73,7 @@ impl Subject {
     }
 
     /// Returns a value as JSON, with `…` in place of the parts that do not fit.
-    pub fn quote(&self, value: &Json) -> String {
+    pub(super) fn quote(&self, value: &Json) -> String {
         self.quote_within(value, VALUE_LEN_MAX)
     }
 

@@ -18,7 +18,7 @@ pub(super) struct Unanswered<'a> {
 }
 
 impl<'a> Unanswered<'a> {
-    pub fn find(records: &Records<'a>, warnings: &[Warning]) -> Unanswered<'a> {
+    pub(super) fn find(records: &Records<'a>, warnings: &[Warning]) -> Unanswered<'a> {
         let table = records.table;
         let replies = BTreeSet::from_iter(table.rows.iter().filter_map(|row| row.answer));
         let mut requests = BTreeMap::new();
@@ -73,7 +73,7 @@ impl<'a> Unanswered<'a> {
     }
 
     /// Detects that a node stopped answering one type of request. Shows the first it ignored.
-    pub fn detect_silence<'d>(
+    pub(super) fn detect_silence<'d>(
         &self,
         wait: &Wait<'_>,
         draft: &Draft<'d>,

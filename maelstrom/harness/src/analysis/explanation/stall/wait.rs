@@ -22,7 +22,7 @@ pub(in crate::analysis::explanation) struct Wait<'a> {
 
 impl<'a> Wait<'a> {
     /// Creates the wait from `since_us` to the end of the record.
-    pub fn new(records: &'a Records<'a>, nodes: &[String], since_us: i64) -> Wait<'a> {
+    pub(super) fn new(records: &'a Records<'a>, nodes: &[String], since_us: i64) -> Wait<'a> {
         let table = records.table;
         let endpoint = |name: &String| records.endpoint_index(name);
         let down: Vec<usize> = records
@@ -53,14 +53,14 @@ impl<'a> Wait<'a> {
         }
     }
 
-    pub fn client_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> {
+    pub(super) fn client_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> {
         self.requests
             .iter()
             .copied()
             .filter(|row| self.records.is_from_client(row))
     }
 
-    pub fn server_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> {
+    pub(super) fn server_requests(&self) -> impl DoubleEndedIterator<Item = &'a MessageRow> {
         self.requests
             .iter()
             .copied()

@@ -180,7 +180,7 @@ impl Outputs {
     }
 
     /// Returns whether [`take_stderr`](Outputs::take_stderr) would return any lines.
-    pub fn has_stderr(&self) -> bool {
+    pub(super) fn has_stderr(&self) -> bool {
         !self.pending_stderr.is_empty()
     }
 

@@ -25,8 +25,6 @@ mod waker;
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -35,7 +33,7 @@ use rustix::process::{Resource, Signal};
 use tempfile::TempDir;
 
 use super::output::Outputs;
-use super::{BuildTool, Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
+use super::{BuildTool, Event, Host, RecentOutput, StderrLine, file_names};
 use crate::tools::clock::Clock;
 use crate::tools::limits::BACKLOG_BYTES;
 use crate::tools::stacks::{Dump, Exception};
@@ -111,8 +109,6 @@ pub struct ProcessHost {
     python_hook: Option<TempDir>,
     /// Whether the host asks the nodes to report their internal state.
     wants_state_reports: bool,
-    /// When this flag is set, the run ends as if it were interrupted.
-    is_canceled: Arc<AtomicBool>,
 }
 
 struct Node {
@@ -169,7 +165,6 @@ impl ProcessHost {
             cleanup_script: Reaper::start(),
             python_hook: write_python_hook().ok(),
             wants_state_reports: false,
-            is_canceled: Arc::default(),
         })
     }
 
@@ -183,12 +178,6 @@ impl ProcessHost {
     /// `EDDY_STATE`.
     pub fn watch_states(mut self, wants_state_reports: bool) -> ProcessHost {
         self.wants_state_reports = wants_state_reports;
-        self
-    }
-
-    /// Registers a cancellation flag. When another thread sets the flag, the run ends with [`Interrupted`].
-    pub fn cancel_on(mut self, is_canceled: Arc<AtomicBool>) -> ProcessHost {
-        self.is_canceled = is_canceled;
         self
     }
 
@@ -456,9 +445,6 @@ impl Host for ProcessHost {
             // Check for an interrupt before each event, because one poll can queue tens of thousands of lines from each
             // node, and handling them takes seconds.
             self.cancellation.check()?;
-            if self.is_canceled.load(Ordering::Relaxed) {
-                return Err(Interrupted.into());
-            }
             if self.events.is_empty() || self.events_since_flush >= EVENTS_PER_FLUSH {
                 self.flush();
             }

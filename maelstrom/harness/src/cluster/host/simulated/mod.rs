@@ -162,14 +162,14 @@ impl SimulatedHost {
     }
 
     /// Sets whether the nodes' log lines are printed.
-    pub fn verbose(mut self, verbose: bool) -> SimulatedHost {
+    pub(crate) fn verbose(mut self, verbose: bool) -> SimulatedHost {
         self.verbose = verbose;
         self
     }
 
     /// Sets whether nodes report their internal state for display. The setting applies to every node that starts on
     /// this thread from now on.
-    pub fn watch_states(self, watches_states: bool) -> SimulatedHost {
+    pub(crate) fn watch_states(self, watches_states: bool) -> SimulatedHost {
         glomers::watch_states(watches_states);
         self
     }
@@ -188,7 +188,7 @@ impl SimulatedHost {
 
     /// Runs the future `script` alongside the nodes, in the same virtual time. For example, the script may inject
     /// faults.
-    pub fn spawn(&self, script: impl Future<Output = ()> + 'static) {
+    pub(crate) fn spawn(&self, script: impl Future<Output = ()> + 'static) {
         self.tasks.spawn_local(script);
     }
 

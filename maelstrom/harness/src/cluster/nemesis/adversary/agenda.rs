@@ -10,29 +10,29 @@ pub(super) struct Agenda<T> {
 }
 
 impl<T> Agenda<T> {
-    pub fn new() -> Agenda<T> {
+    pub(super) fn new() -> Agenda<T> {
         Agenda {
             tasks: BTreeMap::new(),
             next_id: 0,
         }
     }
 
-    pub fn add(&mut self, at: Duration, task: T) {
+    pub(super) fn add(&mut self, at: Duration, task: T) {
         self.tasks.insert((at, self.next_id), task);
         self.next_id += 1;
     }
 
     /// Returns the due time of the earliest task.
-    pub fn next_at(&self) -> Option<Duration> {
+    pub(super) fn next_at(&self) -> Option<Duration> {
         self.tasks.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// Removes and returns the earliest task.
-    pub fn pop(&mut self) -> Option<T> {
+    pub(super) fn pop(&mut self) -> Option<T> {
         self.tasks.pop_first().map(|(_, task)| task)
     }
 
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.tasks.clear();
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct Probabilities {
 }
 
 impl Probabilities {
-    pub fn sample(seed: Seed, kills_nodes: bool) -> Probabilities {
+    pub(super) fn sample(seed: Seed, kills_nodes: bool) -> Probabilities {
         let mut rng = seed.stream("adversary style");
         let mut choose_from =
             |choices: &[f64]| *choices.choose(&mut rng).expect("there are choices");
@@ -195,7 +195,7 @@ pub(super) enum TrickleEnding {
 
 impl Trickle {
     /// Returns `None` if the round with this number has no trickle.
-    pub fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Option<Trickle> {
+    pub(super) fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Option<Trickle> {
         let rng = &mut seed.stream(&format!("adversary trickle {number}"));
         maybe_sample(rng, probabilities.trickle, |rng| {
             let keeps_lease = Trickle {
@@ -271,7 +271,7 @@ pub(super) struct Round {
 
 impl Round {
     /// Returns round 0, which cuts nothing and waits until the cluster acknowledges a write.
-    pub fn setup() -> Round {
+    pub(super) fn setup() -> Round {
         Round {
             number: 0,
             cut: Cut::Heal,
@@ -294,12 +294,12 @@ impl Round {
         }
     }
 
-    pub fn is_setup(&self) -> bool {
+    pub(super) fn is_setup(&self) -> bool {
         self.number == 0
     }
 
     /// Returns whether an event of an election ends the round.
-    pub fn ends_with_election(&self) -> bool {
+    pub(super) fn ends_with_election(&self) -> bool {
         matches!(
             self.end_condition,
             EndCondition::Takeover | EndCondition::VoteReply
@@ -308,7 +308,7 @@ impl Round {
 
     /// Removes every fault that would disturb a [`Trickle`] or an absence. Such a round ends a while after a write is
     /// acknowledged.
-    pub fn undisturbed(self) -> Round {
+    pub(super) fn undisturbed(self) -> Round {
         Round {
             number: self.number,
             cut: Cut::Victim {
@@ -321,7 +321,7 @@ impl Round {
         }
     }
 
-    pub fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Round {
+    pub(super) fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Round {
         let rng = &mut seed.stream(&format!("adversary round {number}"));
         let burst = Burst::sample(rng, probabilities, number);
         let base_round = Round {

@@ -96,7 +96,7 @@ pub(super) struct TrafficAnalyzer {
 
 impl TrafficAnalyzer {
     /// Observes a message between two nodes.
-    pub fn observe(&mut self, at: Duration, message: &Message) -> Observation {
+    pub(super) fn observe(&mut self, at: Duration, message: &Message) -> Observation {
         let from = message.src.index();
         self.recent_senders.push_back(from);
         if self.recent_senders.len() > RECENT_MESSAGE_COUNT {
@@ -163,19 +163,19 @@ impl TrafficAnalyzer {
     /// Starts to learn which shapes are routine. The most recent broadcast counts as routine, and so does every further
     /// broadcast until `stop_learning` is called. Call this when the cluster has just acknowledged a write, which shows
     /// that it is healthy.
-    pub fn start_learning(&mut self) {
+    pub(super) fn start_learning(&mut self) {
         self.is_learning = true;
         self.routine_shapes
             .extend(self.last_broadcast_shape.clone());
         self.candidates.clear();
     }
 
-    pub fn stop_learning(&mut self) {
+    pub(super) fn stop_learning(&mut self) {
         self.is_learning = false;
     }
 
     /// Returns how many of the last `RECENT_MESSAGE_COUNT` messages came from `node`.
-    pub fn recent_send_count(&self, node: usize) -> usize {
+    pub(super) fn recent_send_count(&self, node: usize) -> usize {
         self.recent_senders
             .iter()
             .filter(|sender| **sender == node)

@@ -45,11 +45,11 @@ pub(super) struct WaitForGraph {
 }
 
 impl WaitForGraph {
-    pub fn record_progress(&mut self, at: Duration, node: usize) {
+    pub(super) fn record_progress(&mut self, at: Duration, node: usize) {
         self.last_progress.insert(node, at);
     }
 
-    pub fn record_delivery(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
+    pub(super) fn record_delivery(&mut self, at: Duration, link: Link, id: u64, body: &Body) {
         let requests = self.requests.entry(link).or_default();
         if requests.len() < MAX_REQUESTS_PER_LINK {
             requests.push_back(Request {
@@ -60,7 +60,7 @@ impl WaitForGraph {
         }
     }
 
-    pub fn record_reply(&mut self, at: Duration, link: Link, id: u64) {
+    pub(super) fn record_reply(&mut self, at: Duration, link: Link, id: u64) {
         self.last_replies.insert(link, at);
         let Some(requests) = self.requests.get_mut(&link) else {
             return;
@@ -74,7 +74,7 @@ impl WaitForGraph {
         }
     }
 
-    pub fn forget_node(&mut self, node: usize) {
+    pub(super) fn forget_node(&mut self, node: usize) {
         self.requests.retain(|link, _| !link.contains(&node));
     }
 
@@ -92,7 +92,7 @@ impl WaitForGraph {
     }
 
     /// Reports the shortest cycle of waiting nodes as a deadlock. Returns `None` if there is no cycle.
-    pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Warning> {
+    pub(super) fn finding(&self, run: &CompletedRun<'_>) -> Option<Warning> {
         let mut waits = self.long_waits(run.ended_at);
         if waits.is_empty() {
             return None;

@@ -75,7 +75,7 @@ impl Audit for Requests {
 }
 
 impl Requests {
-    pub fn new(node_names: &[String], timeout: Duration) -> Requests {
+    pub(crate) fn new(node_names: &[String], timeout: Duration) -> Requests {
         Requests {
             node_names: node_names.to_vec(),
             timeout,
@@ -85,7 +85,7 @@ impl Requests {
 
     /// Returns the node that holds each unanswered request, from the latest request to the earliest. The latest is the
     /// least likely to have been dropped because of a fault.
-    pub fn nodes_owing_replies(&self) -> Vec<usize> {
+    pub(crate) fn nodes_owing_replies(&self) -> Vec<usize> {
         let holders: BTreeSet<_> = self
             .by_client
             .values()

@@ -71,12 +71,12 @@ pub(super) struct RetryCheck {
 
 impl RetryCheck {
     /// Records a client request, so that forwarded copies of the request are not mistaken for retries.
-    pub fn record_request(&mut self, at: Duration, id: Option<&IdField<'_>>, body: &Body) {
+    pub(super) fn record_request(&mut self, at: Duration, id: Option<&IdField<'_>>, body: &Body) {
         self.record_delivery(at, FROM_CLIENTS, id, body);
     }
 
     /// Records a delivery, and returns the number of times that the message has been delivered so far.
-    pub fn record_delivery(
+    pub(super) fn record_delivery(
         &mut self,
         at: Duration,
         link: Link,
@@ -126,7 +126,7 @@ impl RetryCheck {
     }
 
     /// Records that a request was answered. `link` and `id` are the link and the `msg_id` of the request.
-    pub fn record_reply(&mut self, link: Link, id: u64) {
+    pub(super) fn record_reply(&mut self, link: Link, id: u64) {
         if let Some(key) = self.awaiting_reply.remove(&(link, id))
             && let Some(deliveries) = self.by_message.get_mut(&key)
         {
@@ -134,14 +134,14 @@ impl RetryCheck {
         }
     }
 
-    pub fn record_client_reply(&mut self, node: usize, body: &Body) {
+    pub(super) fn record_client_reply(&mut self, node: usize, body: &Body) {
         if has_field(body, &MSG_ID) {
             self.nodes_with_ids_in_replies.insert(node);
         }
     }
 
     /// Returns one warning for each link with endless retries.
-    pub fn findings(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+    pub(super) fn findings(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for ([from, to], mut retries) in self.repeated_messages(run) {
             // Unless there are many, repeated messages count only if they wait for a reply.

@@ -1,7 +1,7 @@
 //! The data types for explaining an anomaly. Module [`crate::analysis::explanation`] derives an explanation from a run's recorded
 //! data. The explanation then becomes part of the run's [`Results`](super::Results).
 
-pub mod picture;
+pub(crate) mod picture;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -46,7 +46,7 @@ pub(crate) struct Subject {
 
 impl Subject {
     /// Returns the subject that is one value of a key.
-    pub fn value_of(key: &Value, value: &Value) -> Subject {
+    pub(crate) fn value_of(key: &Value, value: &Value) -> Subject {
         Subject {
             key: Some(key.clone()),
             member: Some(value.clone()),
@@ -54,7 +54,7 @@ impl Subject {
         }
     }
 
-    pub fn keys(&self) -> Vec<Value> {
+    pub(crate) fn keys(&self) -> Vec<Value> {
         self.key.iter().chain(&self.other_keys).cloned().collect()
     }
 }
@@ -75,7 +75,7 @@ pub struct Event {
     /// The time since the history began.
     pub at: Duration,
     /// The node where the event happened. If no node is known, this field holds the name of the client or the fault.
-    pub place: String,
+    pub(crate) place: String,
     /// A sentence that describes the event.
     pub text: String,
     /// The recorded operation, message or fault that the event refers to.

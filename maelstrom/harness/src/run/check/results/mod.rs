@@ -252,7 +252,7 @@ impl Results {
     /// Appends sentences to the checkers' reports. Use this for information that no checker has, such as the list of
     /// nodes that received a lost value. The sentences are ignored if the run was interrupted and no anomaly was
     /// proven.
-    pub fn explain_further(&mut self, sentences: Option<String>) {
+    pub(crate) fn explain_further(&mut self, sentences: Option<String>) {
         if self.uses_workload_findings()
             && let Some(sentences) = sentences
         {

@@ -92,7 +92,7 @@ impl CurrentAttack {
 
 impl Attacks {
     /// `has_traffic` says whether anything besides the adversary sends requests.
-    pub fn attach(
+    pub(super) fn attach(
         runner: &mut Runner<'_>,
         plan: &mut Plan,
         has_traffic: bool,
@@ -114,12 +114,12 @@ impl Attacks {
         }
     }
 
-    pub fn into_moves(self) -> Moves {
+    pub(super) fn into_moves(self) -> Moves {
         let attack = self.current.borrow_mut().attacker.take();
         attack.map_or(self.moves, |mut attack| std::mem::take(attack.moves()))
     }
 
-    pub fn start(&mut self, runner: &mut Runner<'_>, adversary: Adversary) -> Result<()> {
+    pub(super) fn start(&mut self, runner: &mut Runner<'_>, adversary: Adversary) -> Result<()> {
         self.stop(runner)?;
         if let Some(partition) = self.held_partition.take() {
             runner.update_faults(|cx| vec![end_partition(partition, cx)])?;
@@ -157,7 +157,7 @@ impl Attacks {
 
     /// Stops the current attack, if any, and ends the faults that it injected. The adversary's pending requests fall
     /// back to the normal timeout.
-    pub fn stop(&mut self, runner: &mut Runner<'_>) -> Result<()> {
+    pub(super) fn stop(&mut self, runner: &mut Runner<'_>) -> Result<()> {
         let Some(mut attack) = self.current.borrow_mut().attacker.take() else {
             return Ok(());
         };
@@ -179,7 +179,11 @@ impl Attacks {
 
     /// Lets the adversary do any work that is due, and stops the attack once the time `end` is reached. Returns the
     /// time at which to call this method again, or `None` if no attack is in progress.
-    pub fn run_due(&mut self, runner: &mut Runner<'_>, end: Duration) -> Result<Option<Duration>> {
+    pub(super) fn run_due(
+        &mut self,
+        runner: &mut Runner<'_>,
+        end: Duration,
+    ) -> Result<Option<Duration>> {
         loop {
             let now = runner.now();
             let next_step_at = match &mut self.current.borrow_mut().attacker {

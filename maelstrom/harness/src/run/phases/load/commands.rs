@@ -49,7 +49,7 @@ pub(in crate::run::phases) struct Commands {
 impl Commands {
     /// Returns `None` if the run accepts no commands. Commands count a link's messages from the start of the run, so
     /// call this before the nodes start.
-    pub fn attach(runner: &mut Runner<'_>, plan: &mut Plan) -> Option<Commands> {
+    pub(crate) fn attach(runner: &mut Runner<'_>, plan: &mut Plan) -> Option<Commands> {
         let source = plan.steering.take()?;
         let messages = plan.in_flight.clone().map(MessageControl::new);
         Some(Commands {
@@ -287,7 +287,7 @@ impl Commands {
     }
 
     /// Delivers all held messages, and lets time run at full speed. Returns whether any message was held.
-    pub fn release_messages(&self, runner: &mut Runner<'_>) -> bool {
+    pub(crate) fn release_messages(&self, runner: &mut Runner<'_>) -> bool {
         self.set_pace(runner, 1.0);
         self.messages
             .as_ref()

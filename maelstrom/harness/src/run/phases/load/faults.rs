@@ -23,7 +23,7 @@ pub(super) struct FaultInjector<'p> {
 
 impl FaultInjector<'_> {
     /// Starts and stops the faults that are due. Returns the time at which to call this method again, if any.
-    pub fn run_due(&mut self, runner: &mut Runner<'_>) -> Result<Option<Duration>> {
+    pub(super) fn run_due(&mut self, runner: &mut Runner<'_>) -> Result<Option<Duration>> {
         let next_fault_at = self.run_nemesis(runner)?;
         let next_move_at = self.attacks.run_due(runner, self.end)?;
         Ok(earliest([next_fault_at, next_move_at]))
@@ -52,7 +52,7 @@ impl FaultInjector<'_> {
     }
 
     /// Calls `update`, which starts or ends faults, and carries out the actions that it requests.
-    pub fn update(
+    pub(super) fn update(
         &mut self,
         runner: &mut Runner<'_>,
         update: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,

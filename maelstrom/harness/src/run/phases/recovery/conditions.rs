@@ -24,7 +24,7 @@ pub(super) struct RecoveryPeriod {
 }
 
 impl RecoveryPeriod {
-    pub fn new(started_at: Duration, when: impl Into<String>) -> RecoveryPeriod {
+    pub(super) fn new(started_at: Duration, when: impl Into<String>) -> RecoveryPeriod {
         let when = when.into();
         RecoveryPeriod { started_at, when }
     }

@@ -23,7 +23,7 @@ pub(super) enum EarlyEnd {
 }
 
 impl EarlyEnd {
-    pub fn unsupported(problem: impl fmt::Display) -> EarlyEnd {
+    pub(super) fn unsupported(problem: impl fmt::Display) -> EarlyEnd {
         EarlyEnd::Unsupported(format!("{problem:#}"))
     }
 }

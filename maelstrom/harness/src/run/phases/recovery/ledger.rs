@@ -20,7 +20,7 @@ pub(super) struct Ledger {
 }
 
 impl Ledger {
-    pub fn new(model: DataModel) -> Ledger {
+    pub(super) fn new(model: DataModel) -> Ledger {
         let first_key = if model == DataModel::Other {
             FALLBACK_FIRST_KEY
         } else {
@@ -48,7 +48,7 @@ impl Ledger {
     }
 
     /// Records the writes among the `effects` of an operation that was sent to `node`.
-    pub fn record(&mut self, node: usize, operation: &Operation, effects: &[Effect<'_>]) {
+    pub(super) fn record(&mut self, node: usize, operation: &Operation, effects: &[Effect<'_>]) {
         // A compare-and-set never creates a key, so it adds nothing that a read must show.
         if effects
             .iter()
@@ -76,20 +76,20 @@ impl Ledger {
 
     /// Discards all recorded writes. Call this if the cluster was allowed to lose the writes. For example, some
     /// workloads allow that when a node is killed.
-    pub fn clear_writes(&mut self) {
+    pub(super) fn clear_writes(&mut self) {
         self.keys.clear();
     }
 
     /// Returns whether a counter has additions with unknown outcomes. A read can then return an acceptable sum although it
     /// lacks an acknowledged addition.
-    pub fn has_ambiguous_sum(&self) -> bool {
+    pub(super) fn has_ambiguous_sum(&self) -> bool {
         let mut writes = self.keys.values().flat_map(|key| &key.writes);
         self.model == DataModel::Counter
             && writes.any(|write| matches!(write.outcome, Kind::Info | Kind::Invoke))
     }
 
     /// Returns whether `node` has acknowledged one of the recorded writes.
-    pub fn has_accepted_write(&self, node: usize) -> bool {
+    pub(super) fn has_accepted_write(&self, node: usize) -> bool {
         self.keys
             .values()
             .flat_map(|key| &key.writes)
@@ -97,25 +97,25 @@ impl Ledger {
     }
 
     /// Returns the key that `reserve_key` will reserve next. It is higher than every key used so far.
-    pub fn next_key(&self) -> u64 {
+    pub(super) fn next_key(&self) -> u64 {
         self.next_key
     }
 
     /// Reserves a key that has never been written.
-    pub fn reserve_key(&mut self) -> u64 {
+    pub(super) fn reserve_key(&mut self) -> u64 {
         self.next_key += 1;
         self.next_key - 1
     }
 
     /// Creates a write of a fresh value to `key`. The value is as small as possible, because a node may store a set as
     /// a bitmap, in which a large element would take a lot of memory.
-    pub fn new_write(&mut self, key: u64) -> Access {
+    pub(super) fn new_write(&mut self, key: u64) -> Access {
         self.next_value += 1;
         Access::Write(key, self.next_value - 1)
     }
 
     /// Returns the keys from `first_key` on that have an acknowledged write. A set or a counter is always returned.
-    pub fn keys_from(&self, first_key: u64) -> Vec<&KeyWrites> {
+    pub(super) fn keys_from(&self, first_key: u64) -> Vec<&KeyWrites> {
         if !self.model.has_keys() {
             return self.keys.values().collect();
         }

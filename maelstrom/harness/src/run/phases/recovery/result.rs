@@ -37,7 +37,7 @@ pub struct Recovery {
 #[non_exhaustive]
 pub struct Failover {
     /// The fault that affected the minority.
-    pub outage: Outage,
+    pub(super) outage: Outage,
     /// The names of the affected nodes.
     pub minority: Vec<String>,
     /// The time from the start of the outage until the other nodes accepted writes, or `None` if that took over 20 s.

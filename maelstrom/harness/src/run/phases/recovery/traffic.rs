@@ -46,7 +46,7 @@ impl Observer for TrafficCounts {
 }
 
 impl TrafficCounts {
-    pub fn new(node_count: usize) -> TrafficCounts {
+    pub(crate) fn new(node_count: usize) -> TrafficCounts {
         TrafficCounts {
             by_second: Vec::new(),
             by_node: vec![0; node_count],

@@ -77,14 +77,14 @@ pub(super) struct RequestResult {
 
 impl RequestResult {
     /// Returns whether the node replied with an error.
-    pub fn is_error(&self) -> bool {
+    pub(super) fn is_error(&self) -> bool {
         self.reply
             .as_ref()
             .is_some_and(|reply| reply["type"] == "error")
     }
 
     /// Returns whether the node replied, and the reply is not an error.
-    pub fn is_non_error_reply(&self) -> bool {
+    pub(super) fn is_non_error_reply(&self) -> bool {
         self.reply.is_some() && !self.is_error()
     }
 
@@ -92,7 +92,7 @@ impl RequestResult {
     /// request because another node, such as the leader, should handle it.
     ///
     /// A node that does not answer, or that answers with `timeout` or `crash`, is not redirecting.
-    pub fn may_be_redirect(&self) -> bool {
+    pub(super) fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             let code = reply["code"].as_i64().map(ErrorCode::from);
             !matches!(code, Some(ErrorCode::Timeout | ErrorCode::Crash))
@@ -108,7 +108,7 @@ pub(super) enum Dispatch {
 }
 
 impl Dispatch {
-    pub fn sequential_if(condition: bool) -> Dispatch {
+    pub(super) fn sequential_if(condition: bool) -> Dispatch {
         if condition {
             Dispatch::Sequential
         } else {
@@ -161,7 +161,7 @@ pub(super) enum Failure {
 impl Failure {
     /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`, and
     /// `names` holds the names of all nodes.
-    pub fn describe(&self, stall_time: Duration, when: &str, names: &[String]) -> Warning {
+    pub(super) fn describe(&self, stall_time: Duration, when: &str, names: &[String]) -> Warning {
         let stall_time = stall_time.as_secs();
         match self {
             Failure::MissingData(_, discrepancy) => Warning {
@@ -220,18 +220,18 @@ pub(super) struct Wait {
 
 impl Wait {
     /// Sets the initial request timeout.
-    pub fn with_request_timeout(self, request_timeout: Duration) -> Wait {
+    pub(super) fn with_request_timeout(self, request_timeout: Duration) -> Wait {
         Wait {
             request_timeout,
             ..self
         }
     }
 
-    pub fn record_progress(&mut self, now: Duration) {
+    pub(super) fn record_progress(&mut self, now: Duration) {
         self.last_progress_at = now;
     }
 
-    pub fn record_attempt(&mut self, result: &RequestResult, is_served: bool) {
+    pub(super) fn record_attempt(&mut self, result: &RequestResult, is_served: bool) {
         self.attempts.push(Attempt {
             node: result.node,
             request_type: result.request_type.clone(),
@@ -243,7 +243,7 @@ impl Wait {
 
     /// Returns whether the earlier rounds failed only because their timeout was shorter than the cluster's usual latency.
     /// Such rounds do not show that the cluster was still recovering. `round_length` is how long the successful round took.
-    pub fn was_only_impatient(&self, round_length: Duration) -> bool {
+    pub(super) fn was_only_impatient(&self, round_length: Duration) -> bool {
         let has_refusal = self
             .attempts
             .iter()
@@ -257,7 +257,7 @@ impl Wait {
     }
 
     /// Returns whether a node served a request in the second half of the stall.
-    pub fn is_responsive(&self, node: usize) -> bool {
+    pub(super) fn is_responsive(&self, node: usize) -> bool {
         let middle = self.last_progress_at + self.stall_timeout / 2;
         self.attempts
             .iter()
@@ -265,7 +265,7 @@ impl Wait {
     }
 
     /// Counts the requests after `since` that have the node and the type of one of the `last` failures.
-    pub fn failure(&self, last: &[RequestResult], since: Duration) -> Failure {
+    pub(super) fn failure(&self, last: &[RequestResult], since: Duration) -> Failure {
         let request_type = last
             .first()
             .map_or("request", |result| &result.request_type);
@@ -317,13 +317,13 @@ impl Wait {
     }
 
     /// Returns how long the cluster has gone without progress, or `None` if that time is still below `stall_timeout`.
-    pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
+    pub(super) fn stalled_for(&self, now: Duration) -> Option<Duration> {
         let stall_time = now - self.last_progress_at;
         (stall_time >= self.stall_timeout).then_some(stall_time)
     }
 
     /// Returns how long the wait has lasted, or `None` if that time is still below its total time limit.
-    pub fn exhausted_after(&self, now: Duration) -> Option<Duration> {
+    pub(super) fn exhausted_after(&self, now: Duration) -> Option<Duration> {
         let elapsed = now - self.started_at;
         (elapsed >= self.stall_timeout * WAIT_LIMIT_FACTOR).then_some(elapsed)
     }

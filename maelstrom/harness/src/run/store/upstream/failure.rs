@@ -195,7 +195,7 @@ fn crash_cause_from_log(_: &str) -> Option<String> {
 
 /// Returns the exceptions that checkers threw, each formatted as `class: message`. `section` is the results map or one
 /// checker's part of it, and may contain nested sections.
-pub fn exceptions(section: &Value) -> Vec<String> {
+pub(crate) fn exceptions(section: &Value) -> Vec<String> {
     // A checker that passed may list the clients' errors, which are not exceptions of its own.
     if section.get("valid?") == Some(&Value::Bool(true)) {
         return Vec::new();

@@ -23,7 +23,7 @@ impl Topology {
     pub const NAMES: [&str; 7] = ["line", "grid", "tree", "tree2", "tree3", "tree4", "total"];
 
     /// Returns the neighbors of each node. The order of each node's neighbors is the same as in Maelstrom.
-    pub fn neighbors(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
+    pub(super) fn neighbors(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
         let node_count = nodes.len();
         if self == Topology::Line && node_count < 2 {
             return BTreeMap::new();

@@ -12,7 +12,7 @@ const MAX_EXAMPLES: usize = 8;
 
 /// An echo operation that was refused or returned the wrong text.
 #[derive(Clone, Debug)]
-pub struct Mismatch {
+struct Mismatch {
     /// The text that was sent.
     pub sent: Value,
     /// The whole body of the reply. If the node refused the request, the history has no reply body, and this field
@@ -43,11 +43,11 @@ impl Mismatch {
 #[derive(Clone, Debug, Default)]
 pub struct EchoAnalysis {
     /// Every wrong reply, in request order.
-    pub mismatches: Vec<Mismatch>,
+    mismatches: Vec<Mismatch>,
 }
 
 /// Compares every reply with its request.
-pub fn check(history: &History) -> EchoAnalysis {
+pub(super) fn check(history: &History) -> EchoAnalysis {
     let mut mismatches = Vec::new();
     for (invocation, completion) in history.pairs() {
         let Some(completion) = completion else {

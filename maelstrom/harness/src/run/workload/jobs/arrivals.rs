@@ -25,7 +25,7 @@ const MAX_BACKLOG: usize = 1_000_000;
 
 /// The capacity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Capacity {
+pub(crate) struct Capacity {
     /// The number of jobs that the node can run concurrently.
     pub slots: u64,
     /// The duration of one unit of work, in milliseconds.
@@ -34,7 +34,7 @@ pub struct Capacity {
 
 impl Capacity {
     /// Returns the full capacity of a node, as configured in `settings`. Faults that slow the node down are ignored.
-    pub fn of_node(node_index: usize, settings: &Settings) -> Capacity {
+    pub(super) fn of_node(node_index: usize, settings: &Settings) -> Capacity {
         let slots = Capacity::parse_slots(settings.options.text("capacities"))
             .expect("the option was validated");
         Capacity {
@@ -60,12 +60,12 @@ impl Capacity {
     }
 
     /// Returns the request that sets a node's capacity.
-    pub fn request(self) -> Json {
+    pub(super) fn request(self) -> Json {
         json!({ "type": "capacity", "slots": self.slots, "ms_per_unit": self.ms_per_unit })
     }
 
     /// Returns how long the node takes to run a job with `units` units of work.
-    pub fn service_time(self, units: u64) -> Duration {
+    pub(super) fn service_time(self, units: u64) -> Duration {
         Duration::from_millis(units.saturating_mul(self.ms_per_unit))
     }
 }
@@ -93,7 +93,7 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    pub fn new(settings: &Settings) -> Arrivals {
+    pub(super) fn new(settings: &Settings) -> Arrivals {
         let rate = jobs_per_second(settings);
         Arrivals {
             nodes: settings.nodes.clone(),

@@ -31,7 +31,7 @@ use crate::run::check::Analysis;
 use crate::tools::limits::{CLIENTS, JOBS_PER_SECOND, MILLISECONDS};
 use arrivals::Arrivals;
 
-pub use arrivals::Capacity;
+pub(super) use arrivals::Capacity;
 pub use check::JobsAnalysis;
 pub use slow::Slow;
 

@@ -34,7 +34,7 @@ struct Worker {
 }
 
 impl JobTracker {
-    pub fn new(settings: &Settings) -> JobTracker {
+    pub(super) fn new(settings: &Settings) -> JobTracker {
         let workers = settings
             .nodes
             .iter()

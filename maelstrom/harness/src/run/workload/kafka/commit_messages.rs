@@ -31,7 +31,7 @@ pub(super) enum Message {
 
 impl Message {
     /// Returns `None` if the message is malformed or not about committed offsets.
-    pub fn parse(body: &str) -> Option<Message> {
+    pub(super) fn parse(body: &str) -> Option<Message> {
         static OFFSETS: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("_offsets"));
         // A substring search rules out most other messages without parsing them.
         let mentions_offsets = OFFSETS.find(body.as_bytes()).is_some();

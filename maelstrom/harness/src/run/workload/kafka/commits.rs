@@ -53,7 +53,7 @@ struct Commit {
 }
 
 impl Commits {
-    pub fn new(nodes: &[usize], new_key: &mut dyn FnMut() -> u64) -> Commits {
+    pub(super) fn new(nodes: &[usize], new_key: &mut dyn FnMut() -> u64) -> Commits {
         let mut rounds = Vec::new();
         let keys: Vec<(usize, [u64; COMMITS_PER_NODE])> = nodes
             .iter()

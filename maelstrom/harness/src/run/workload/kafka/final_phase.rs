@@ -56,7 +56,7 @@ enum Stage {
 
 impl FinalReads {
     /// Creates the generator. When the phase starts, the highest offsets in `offsets` determine where each log ends.
-    pub fn new(offsets: Rc<RefCell<OffsetTracker>>) -> FinalReads {
+    pub(super) fn new(offsets: Rc<RefCell<OffsetTracker>>) -> FinalReads {
         FinalReads {
             offsets,
             readers: Vec::new(),

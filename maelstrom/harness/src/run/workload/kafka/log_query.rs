@@ -32,7 +32,7 @@ struct PollProgress {
 }
 
 impl LogQuery {
-    pub fn new(KeyWrites { key, writes }: &KeyWrites) -> LogQuery {
+    pub(super) fn new(KeyWrites { key, writes }: &KeyWrites) -> LogQuery {
         LogQuery {
             key: key.to_string(),
             acked_messages: writes

@@ -89,7 +89,7 @@ pub(super) struct LostCommits {
 }
 
 impl LostCommits {
-    pub fn new(settings: &Settings) -> LostCommits {
+    pub(super) fn new(settings: &Settings) -> LostCommits {
         // A single node neither forwards nor replicates commits, so it needs no time for either. In a larger cluster,
         // add two round trips (four times the one-way latency).
         let allowed_time = |time: Duration| match settings.nodes.len() {
@@ -106,7 +106,7 @@ impl LostCommits {
     }
 
     /// Returns a node's first regression. `rows` holds the row of each request in the message table.
-    pub fn first_miss(
+    pub(super) fn first_miss(
         &self,
         node: usize,
         rows: &BTreeMap<RequestId, usize>,
@@ -120,7 +120,7 @@ impl LostCommits {
     }
 
     /// Records a request, and returns its ID if it concerns committed offsets.
-    pub fn record_request(
+    pub(super) fn record_request(
         &mut self,
         at: Duration,
         client: usize,
@@ -150,7 +150,7 @@ impl LostCommits {
         Some(id)
     }
 
-    pub fn record_reply(&mut self, at: Duration, client: usize, body: &str) {
+    pub(super) fn record_reply(&mut self, at: Duration, client: usize, body: &str) {
         let (id, listed_offsets) = match Message::parse(body) {
             Some(Message::CommitOffsetsOk { in_reply_to }) => (in_reply_to, None),
             Some(Message::ListCommittedOffsetsOk {
@@ -231,7 +231,7 @@ impl LostCommits {
     }
 
     /// Excludes a killed node's commits from the check. No challenge requires committed offsets to survive a crash.
-    pub fn forget_node(&mut self, node: usize) {
+    pub(super) fn forget_node(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
             if commit.node == Some(node) {
                 commit.node = None;

@@ -18,7 +18,7 @@ pub(crate) struct MissedCommit {
 
 impl MissedCommit {
     /// Repeats the audit [`LostCommits`], and returns its first finding on the endpoint `node`.
-    pub fn lost_on(
+    pub(crate) fn lost_on(
         node: usize,
         table: &MessageTable,
         settings: &Settings,
@@ -53,7 +53,7 @@ impl MissedCommit {
     }
 
     /// Returns the recovery check's first commit that the last listing on the endpoint `node` lacks.
-    pub fn unreplicated_to(node: usize, table: &MessageTable) -> Option<MissedCommit> {
+    pub(crate) fn unreplicated_to(node: usize, table: &MessageTable) -> Option<MissedCommit> {
         let mut commits = Vec::new();
         let mut listings = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {

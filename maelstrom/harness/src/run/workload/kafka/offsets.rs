@@ -36,7 +36,7 @@ pub(super) struct KeyProgress {
 
 impl OffsetTracker {
     /// Updates the offsets from a history entry.
-    pub fn observe(&mut self, operation: &Operation) {
+    pub(super) fn observe(&mut self, operation: &Operation) {
         for (key, sent) in highest_offsets(operation, "send") {
             self.record_progress(
                 key,

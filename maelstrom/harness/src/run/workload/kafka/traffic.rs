@@ -41,7 +41,10 @@ pub(super) struct TrafficGenerator {
 
 impl TrafficGenerator {
     /// Creates a generator. The generator updates `offsets` as operations complete.
-    pub fn new(settings: &Settings, offsets: Rc<RefCell<OffsetTracker>>) -> TrafficGenerator {
+    pub(super) fn new(
+        settings: &Settings,
+        offsets: Rc<RefCell<OffsetTracker>>,
+    ) -> TrafficGenerator {
         let client_count = settings.concurrency.max(1) as f64;
         TrafficGenerator {
             keys: KeyPool::new(

@@ -114,7 +114,7 @@ pub(crate) struct UncommittedListing {
 
 impl UncommittedListing {
     /// Repeats the audit, and returns its first finding on the endpoint `node`.
-    pub fn first_on(
+    pub(crate) fn first_on(
         node: usize,
         table: &MessageTable,
         history: &History,

@@ -11,7 +11,7 @@ pub(super) struct RoundRobinQueries {
 }
 
 impl RoundRobinQueries {
-    pub fn new(nodes: Vec<String>) -> RoundRobinQueries {
+    pub(super) fn new(nodes: Vec<String>) -> RoundRobinQueries {
         RoundRobinQueries {
             nodes,
             next_node: 0,

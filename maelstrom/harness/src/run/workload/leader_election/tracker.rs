@@ -22,7 +22,7 @@ struct Reply {
 }
 
 impl LeaderTracker {
-    pub fn new(nodes: Vec<String>) -> LeaderTracker {
+    pub(super) fn new(nodes: Vec<String>) -> LeaderTracker {
         let last_replies = BTreeMap::new();
         LeaderTracker {
             nodes,

@@ -32,7 +32,7 @@ struct Read {
 }
 
 impl FinalReads {
-    pub fn new(settings: &Settings, order_ids: OrderIds) -> FinalReads {
+    pub(super) fn new(settings: &Settings, order_ids: OrderIds) -> FinalReads {
         FinalReads {
             nodes: settings.nodes.clone(),
             product_count: settings.options.get("products"),

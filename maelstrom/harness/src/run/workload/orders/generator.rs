@@ -60,7 +60,7 @@ pub(super) struct TrafficGenerator {
 }
 
 impl TrafficGenerator {
-    pub fn new(settings: &Settings, order_ids: OrderIds) -> TrafficGenerator {
+    pub(super) fn new(settings: &Settings, order_ids: OrderIds) -> TrafficGenerator {
         let products: u64 = settings.options.get("products");
         TrafficGenerator {
             nodes: settings.nodes.clone(),

@@ -21,7 +21,11 @@ struct Read {
 
 impl Reader {
     /// Reads `key` as the workload's probe does.
-    pub fn of_probe(workload: &AnyWorkload, settings: &Settings, key: i64) -> Result<Reader> {
+    pub(crate) fn of_probe(
+        workload: &AnyWorkload,
+        settings: &Settings,
+        key: i64,
+    ) -> Result<Reader> {
         let access = Access::Read(key.unsigned_abs());
         Reader::new(workload.clone(), settings, |node| {
             workload.probe(access, node, settings)
@@ -33,7 +37,7 @@ impl Reader {
     /// # Errors
     ///
     /// Returns an error unless they are a single operation that begins with a request.
-    pub fn new(
+    pub(crate) fn new(
         workload: AnyWorkload,
         settings: &Settings,
         operations_on: impl Fn(&str) -> Vec<Invocation>,
@@ -59,12 +63,12 @@ impl Reader {
         Ok(Reader { workload, reads })
     }
 
-    pub fn request(&self, node: usize) -> Json {
+    pub(crate) fn request(&self, node: usize) -> Json {
         self.reads[node].request.clone()
     }
 
     /// Returns the read as a completed operation, or `None` if the reply is an error or is malformed.
-    pub fn complete(&mut self, node: usize, reply: &Json) -> Option<Operation> {
+    pub(crate) fn complete(&mut self, node: usize, reply: &Json) -> Option<Operation> {
         let Read {
             client, invocation, ..
         } = &mut self.reads[node];
@@ -81,7 +85,10 @@ impl Reader {
     }
 
     /// Returns the results in a completed read.
-    pub fn results<'a>(&self, read: &'a Operation) -> impl Iterator<Item = Effect<'a>> + use<'a> {
+    pub(crate) fn results<'a>(
+        &self,
+        read: &'a Operation,
+    ) -> impl Iterator<Item = Effect<'a>> + use<'a> {
         self.workload
             .effects(read)
             .into_iter()

@@ -23,7 +23,7 @@ pub(super) struct SumQuery {
 
 impl SumQuery {
     /// Returns `None` if the additions with unknown outcomes allow too many sums to track.
-    pub fn new(reader: Reader, additions: &[Write]) -> Option<SumQuery> {
+    pub(super) fn new(reader: Reader, additions: &[Write]) -> Option<SumQuery> {
         let deltas = |outcomes: &[Kind]| -> Vec<i128> {
             additions
                 .iter()

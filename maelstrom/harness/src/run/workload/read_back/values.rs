@@ -22,7 +22,7 @@ pub(crate) struct ValuesQuery {
 
 impl ValuesQuery {
     /// Creates a query for `keys`, all of which `reader` must read.
-    pub fn new(reader: Reader, model: DataModel, keys: &[&KeyWrites]) -> ValuesQuery {
+    pub(crate) fn new(reader: Reader, model: DataModel, keys: &[&KeyWrites]) -> ValuesQuery {
         let mut acked_writes = Vec::new();
         for KeyWrites { key, writes } in keys {
             let mut writes = writes

@@ -19,7 +19,7 @@ pub(super) struct AgreementQuery {
 }
 
 impl AgreementQuery {
-    pub fn new(reader: Reader, keys: &[&KeyWrites]) -> AgreementQuery {
+    pub(super) fn new(reader: Reader, keys: &[&KeyWrites]) -> AgreementQuery {
         AgreementQuery {
             reader,
             keys: keys.iter().copied().cloned().collect(),

@@ -25,14 +25,14 @@ const MAX_CITATIONS: usize = 3;
 #[derive(Clone, Debug)]
 pub struct UniqueIdsAnalysis {
     /// The number of IDs requested.
-    pub attempted_count: usize,
+    attempted_count: usize,
     /// The number of IDs received.
-    pub acknowledged_count: usize,
+    acknowledged_count: usize,
     /// Every ID that was received more than once, with its count. Sorted by count and then by ID, both descending.
-    pub duplicated: Vec<(Value, usize)>,
+    duplicated: Vec<(Value, usize)>,
     /// The smallest and the largest ID. This is `Ok(None)` if there are no IDs, and `Err` if two IDs cannot be
     /// compared.
-    pub range: Result<Option<(Value, Value)>, Unordered>,
+    range: Result<Option<(Value, Value)>, Unordered>,
     explanation: Option<String>,
     /// For each entry of `duplicated`, the history indices of the operations that received the ID.
     operation_indices: Vec<Vec<usize>>,
@@ -40,10 +40,10 @@ pub struct UniqueIdsAnalysis {
 
 /// Two IDs that cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unordered(pub Value, pub Value);
+struct Unordered(pub Value, pub Value);
 
 /// Checks a history for duplicate IDs.
-pub fn check(history: &History) -> UniqueIdsAnalysis {
+pub(super) fn check(history: &History) -> UniqueIdsAnalysis {
     let successful_ops = history.clients().filter(|op| op.kind == Kind::Ok);
     let mut completions: Vec<&Operation> = successful_ops.collect();
     // The sort is stable: operations with equal IDs stay in history order.

@@ -115,7 +115,7 @@ pub(crate) struct Level {
 
 impl Level {
     /// Returns the model with this name or alias.
-    pub fn from_name(name: &str) -> Option<Level> {
+    pub(crate) fn from_name(name: &str) -> Option<Level> {
         let name = canonical_model_name(name)?;
         let implied_elle_model = match name {
             "linearizable" => "strong-serializable",
@@ -181,7 +181,7 @@ impl Level {
     /// determines most of the commit order.
     ///
     /// Returns `None` if `self` is already cheap, because it respects real time or can be checked without backtracking.
-    pub fn cheaper_stronger_level(self) -> Option<Level> {
+    pub(crate) fn cheaper_stronger_level(self) -> Option<Level> {
         use Rule::*;
         if self.respects_real_time() {
             return None;
@@ -195,23 +195,23 @@ impl Level {
     }
 
     /// Returns whether the commit order must respect real time.
-    pub fn respects_real_time(self) -> bool {
+    pub(crate) fn respects_real_time(self) -> bool {
         self.order == Realtime
     }
 
     /// Returns whether the commit order must respect session order but may ignore real time.
-    pub fn respects_only_session_order(self) -> bool {
+    pub(crate) fn respects_only_session_order(self) -> bool {
         self.order == Process
     }
 
     /// Returns whether every read must see all earlier transactions.
-    pub fn is_serial(self) -> bool {
+    pub(crate) fn is_serial(self) -> bool {
         self.rule == Rule::Serial
     }
 
     /// Returns whether the model is strict serializability. That model is equivalent to linearizability if every
     /// transaction is a single operation.
-    pub fn is_linearizable(self) -> bool {
+    pub(crate) fn is_linearizable(self) -> bool {
         (self.rule, self.order) == (Rule::Serial, Realtime)
     }
 }

@@ -82,7 +82,7 @@ impl<'h> Search<'h> {
     /// # Errors
     ///
     /// Returns `Err(decision)` if the decision is already known, so that no search is needed.
-    pub fn new(
+    pub(super) fn new(
         history: &'h History,
         data_type: DataType,
         mut level: Level,
@@ -116,13 +116,13 @@ impl<'h> Search<'h> {
     }
 
     /// Returns whether the writes to each key have distinct values, as Elle's method assumes.
-    pub fn has_unique_writes(&self) -> bool {
+    pub(super) fn has_unique_writes(&self) -> bool {
         self.observations.has_unique_writes
     }
 
     /// Continues the search until it has taken a total of `step_budget` steps. Visiting one
     /// ordering constraint or one read counts as a step.
-    pub fn run(&mut self, step_budget: usize) -> Decision {
+    pub(super) fn run(&mut self, step_budget: usize) -> Decision {
         while let Some(node) = self.precedence.node_at(self.prefix.len()) {
             if self.precedence.steps + self.prefix.steps > step_budget {
                 return self.unknown_if_ambiguous(Decision::OutOfSteps);

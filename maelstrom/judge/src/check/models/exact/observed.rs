@@ -83,13 +83,13 @@ impl<T> PerTransaction<T> {
     }
 
     /// Adds the list for the next transaction.
-    pub fn push(&mut self, items: impl IntoIterator<Item = T>) {
+    pub(super) fn push(&mut self, items: impl IntoIterator<Item = T>) {
         self.items.extend(items);
         self.boundaries.push(self.items.len() as u32);
     }
 
     /// Returns the items of `node`, or an empty slice if the node is not a transaction.
-    pub fn get(&self, node: Node) -> &[T] {
+    pub(super) fn get(&self, node: Node) -> &[T] {
         match self.boundaries.get(node..node + 2) {
             Some(&[start, end]) => &self.items[start as usize..end as usize],
             _ => &[],
@@ -132,7 +132,7 @@ pub(super) struct Writes<'a, 'h> {
 }
 
 impl Observations {
-    pub fn new(
+    pub(super) fn new(
         txns: &Transactions<'_>,
         data_type: DataType,
         level: Level,
@@ -171,36 +171,36 @@ impl Observations {
     }
 
     /// Returns the number of transactions and moments.
-    pub fn node_count(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.is_committed.len() + self.real_time.moment_count()
     }
 
     /// Returns the updates of `node`, or an empty slice if the node is not a committed transaction.
-    pub fn updates(&self, node: Node) -> &[Update] {
+    pub(super) fn updates(&self, node: Node) -> &[Update] {
         match self.is_committed.get(node) {
             Some(true) => self.updates.get(node),
             _ => &[],
         }
     }
 
-    pub fn find_update(&self, node: Node, key: Key) -> Option<&Update> {
+    pub(super) fn find_update(&self, node: Node, key: Key) -> Option<&Update> {
         let updates = self.updates(node);
         let index = updates.binary_search_by_key(&key, |update| update.key);
         Some(&updates[index.ok()?])
     }
 
-    pub fn session_predecessor(&self, node: Node) -> Option<Node> {
+    pub(super) fn session_predecessor(&self, node: Node) -> Option<Node> {
         *self.session_predecessors.get(node)?
     }
 
     /// Returns the latest moment that precedes the invocation of transaction `node`, if any.
-    pub fn moment_before(&self, node: Node) -> Option<Node> {
+    fn moment_before(&self, node: Node) -> Option<Node> {
         Some(self.is_committed.len() + self.real_time.moment_before(node)?)
     }
 
     /// Returns the edges that every valid commit order must respect. An edge `(a, b)` means that
     /// `a` precedes `b`.
-    pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
+    pub(super) fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let txn_count = self.is_committed.len();
         let mut edges = Vec::new();
         // Reading a list reveals the order of the appends so far. Every unobserved append comes
@@ -408,24 +408,24 @@ fn session_predecessors(txns: &Transactions<'_>) -> Vec<Option<Node>> {
 }
 
 impl<'h> Writes<'_, 'h> {
-    pub fn get(&self, key: Key, value: &'h Value) -> Option<Write> {
+    pub(super) fn get(&self, key: Key, value: &'h Value) -> Option<Write> {
         self.by_value.get(&(key, value)).copied()
     }
 
     /// Returns the key-value pairs that were written more than once.
-    pub fn repeated_values(&self) -> impl Iterator<Item = (Key, &'h Value)> {
+    pub(super) fn repeated_values(&self) -> impl Iterator<Item = (Key, &'h Value)> {
         let repeated_writes = self.by_value.iter().filter(|(_, write)| write.is_repeated);
         repeated_writes.map(|(key_and_value, _)| *key_and_value)
     }
 
-    pub fn has_failed(&self, write: Write) -> bool {
+    pub(super) fn has_failed(&self, write: Write) -> bool {
         self.txns.all[write.txn].is_failed()
     }
 
     /// Checks that `reader` was allowed to observe `write`, and returns an anomaly if not. The
     /// write must be *installed*, which means that its transaction did not fail and did not write
     /// the key again. In addition, the writer must not be `reader` itself.
-    pub fn require_installed(
+    pub(super) fn require_installed(
         &self,
         reader: Node,
         key: Key,
@@ -445,18 +445,29 @@ impl<'h> Writes<'_, 'h> {
         Err(self.anomaly(name, reader, key, &detail))
     }
 
-    pub fn anomaly(&self, name: &str, reader: Node, key: Key, detail: &str) -> PrecheckError {
+    pub(super) fn anomaly(
+        &self,
+        name: &str,
+        reader: Node,
+        key: Key,
+        detail: &str,
+    ) -> PrecheckError {
         read_anomaly(self.txns, name, reader, key, detail)
     }
 
-    pub fn unwritten_value_anomaly(&self, reader: Node, key: Key, value: &Value) -> PrecheckError {
+    pub(super) fn unwritten_value_anomaly(
+        &self,
+        reader: Node,
+        key: Key,
+        value: &Value,
+    ) -> PrecheckError {
         let detail = format!(
             "and saw {value}, which no transaction wrote and --initial does not give as the initial value"
         );
         self.anomaly("unwritten-value", reader, key, &detail)
     }
 
-    pub fn ambiguity_message(&self, key: Key, value: &Value) -> String {
+    pub(super) fn ambiguity_message(&self, key: Key, value: &Value) -> String {
         format!(
             "key {} was given the value {value} more than once, so a read does not show which write it saw; write each \
              value to a key only once",

@@ -89,7 +89,7 @@ impl Precedence {
     /// # Errors
     ///
     /// Returns the nodes of a cycle if the edges contain one.
-    pub fn new(node_count: usize, edges: &[(Node, Node)]) -> Result<Precedence, Vec<Node>> {
+    pub(super) fn new(node_count: usize, edges: &[(Node, Node)]) -> Result<Precedence, Vec<Node>> {
         const UNSEEN: u32 = u32::MAX;
         const ON_PATH: u32 = u32::MAX - 1;
         let mut precedence = Precedence {
@@ -135,12 +135,12 @@ impl Precedence {
     }
 
     /// Returns the node at a position of the order.
-    pub fn node_at(&self, position: usize) -> Option<Node> {
+    pub(super) fn node_at(&self, position: usize) -> Option<Node> {
         Some(*self.order.get(position)? as Node)
     }
 
     /// Returns the length of the order's prefix that has not changed since the last call.
-    pub fn take_unchanged_prefix_len(&mut self) -> usize {
+    pub(super) fn take_unchanged_prefix_len(&mut self) -> usize {
         std::mem::replace(&mut self.unchanged_prefix_len, self.order.len())
     }
 
@@ -151,7 +151,7 @@ impl Precedence {
     /// # Errors
     ///
     /// Returns a refutation if no pair can be swapped, and reversing earlier choices does not help.
-    pub fn swap_one_pair(
+    pub(super) fn swap_one_pair(
         &mut self,
         pairs: &[(Node, Node)],
         violation_index: usize,

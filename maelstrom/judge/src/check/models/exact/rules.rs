@@ -153,7 +153,7 @@ pub(super) struct Prefix {
 }
 
 impl Prefix {
-    pub fn new(observations: &Observations) -> Prefix {
+    pub(super) fn new(observations: &Observations) -> Prefix {
         Prefix {
             nodes: Vec::new(),
             positions: vec![0; observations.node_count()],
@@ -164,11 +164,11 @@ impl Prefix {
         }
     }
 
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.nodes.len()
     }
 
-    pub fn push(&mut self, node: Node, observations: &Observations) {
+    pub(super) fn push(&mut self, node: Node, observations: &Observations) {
         self.positions[node] = self.nodes.len() as u32;
         self.nodes.push(node);
         let updates = observations.updates(node);
@@ -194,7 +194,7 @@ impl Prefix {
         }
     }
 
-    pub fn truncate(&mut self, length: usize, observations: &Observations) {
+    pub(super) fn truncate(&mut self, length: usize, observations: &Observations) {
         for node in self.nodes.drain(length.min(self.nodes.len())..) {
             let updates = observations.updates(node);
             for update in updates {
@@ -209,7 +209,7 @@ impl Prefix {
     }
 
     /// Returns the violation, if any, that would result from appending `reader` to the prefix.
-    pub fn find_violation(
+    pub(super) fn find_violation(
         &mut self,
         reader: Node,
         observations: &Observations,

@@ -21,7 +21,7 @@ pub(in crate::analysis::explanation) struct LogView<'a> {
 impl<'a> LogView<'a> {
     /// Returns each successful operation's views of `key`, in completion order. An operation has two views if it both
     /// sent and polled messages.
-    pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
+    pub(crate) fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
         for operation in records.successes() {
             let mut sent_messages = Vec::new();
@@ -52,31 +52,31 @@ impl<'a> LogView<'a> {
     }
 
     /// Returns the first message. A view always has at least one.
-    pub fn first_message(&self) -> &'a Value {
+    pub(crate) fn first_message(&self) -> &'a Value {
         let (_, message) = self.messages[0];
         message
     }
 
-    pub fn lowest_offset(&self) -> i64 {
+    pub(crate) fn lowest_offset(&self) -> i64 {
         self.offsets().min().unwrap_or(0)
     }
 
-    pub fn highest_offset(&self) -> i64 {
+    pub(crate) fn highest_offset(&self) -> i64 {
         self.offsets().max().unwrap_or(0)
     }
 
     /// Returns the offsets of the messages, in the order in which the operation lists them.
-    pub fn offsets(&self) -> impl Iterator<Item = i64> {
+    pub(crate) fn offsets(&self) -> impl Iterator<Item = i64> {
         self.messages.iter().map(|(offset, _)| *offset)
     }
 
     /// Returns the lowest and highest offsets.
-    pub fn offset_range(&self) -> (i64, i64) {
+    pub(super) fn offset_range(&self) -> (i64, i64) {
         (self.lowest_offset(), self.highest_offset())
     }
 
     /// Describes a send in one sentence.
-    pub fn describe_send(&self, records: &Records<'_>, key: &str) -> String {
+    pub(super) fn describe_send(&self, records: &Records<'_>, key: &str) -> String {
         let message_list = list(self.messages.iter().map(|(_, message)| message.to_prose()));
         let offsets = list(self.messages.iter().map(|(offset, _)| offset.to_string()));
         let action = records.describe_action(
@@ -88,7 +88,7 @@ impl<'a> LogView<'a> {
     }
 
     /// Returns whether this view is a poll whose lowest offset is below `offset` and whose highest offset is above it.
-    pub fn is_poll_spanning(&self, offset: i64) -> bool {
+    pub(super) fn is_poll_spanning(&self, offset: i64) -> bool {
         let (first, last) = self.offset_range();
         !self.is_send && first < offset && offset < last
     }

@@ -15,7 +15,7 @@ pub(super) type Strand = Vec<Item>;
 
 impl Scope<'_> {
     /// Returns the strands, with those that bear most directly on the wrong result first.
-    pub fn strands(&self) -> Vec<Strand> {
+    pub(super) fn strands(&self) -> Vec<Strand> {
         let activity = self.activity;
         let work: Vec<Strand> = self
             .requests_in_question()
@@ -70,7 +70,7 @@ impl Scope<'_> {
     }
 
     /// Returns the faults that hit the nodes during the period.
-    pub fn further_faults(&self) -> Vec<Item> {
+    pub(super) fn further_faults(&self) -> Vec<Item> {
         let records = self.activity.records;
         let nodes = self.node_names();
         let [from, to] =

@@ -53,7 +53,7 @@ pub(super) struct ProbeState {
 }
 
 impl ProbeState {
-    pub fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         self.generation += 1;
         self.count = 0;
     }

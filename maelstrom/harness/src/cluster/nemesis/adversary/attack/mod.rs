@@ -160,7 +160,7 @@ pub(crate) struct Attack {
 }
 
 impl Attack {
-    pub fn new(
+    pub(crate) fn new(
         adversary: Adversary,
         [seed, choice_seed]: [Seed; 2],
         moves: Moves,

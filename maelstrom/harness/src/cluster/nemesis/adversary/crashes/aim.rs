@@ -24,7 +24,7 @@ impl Aim {
     }
 
     /// Returns the aim in a history entry, or `None` if the entry does not request an aimed crash.
-    pub fn of(entry: &Operation) -> Option<Aim> {
+    pub(crate) fn of(entry: &Operation) -> Option<Aim> {
         if entry.process != Process::Nemesis || entry.f != "kill" {
             return None;
         }

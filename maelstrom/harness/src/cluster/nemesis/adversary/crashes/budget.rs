@@ -7,7 +7,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    pub fn new(limit: usize) -> Budget {
+    pub(super) fn new(limit: usize) -> Budget {
         Budget {
             limit,
             crashed: Vec::new(),
@@ -15,7 +15,7 @@ impl Budget {
     }
 
     /// Returns the candidates that can all crash, each once and in their order. Earlier candidates take precedence.
-    pub fn select(&self, candidates: &[usize]) -> Vec<usize> {
+    pub(super) fn select(&self, candidates: &[usize]) -> Vec<usize> {
         let mut remaining = self.limit - self.crashed.len();
         let mut selected = Vec::new();
         for node in candidates {
@@ -33,7 +33,7 @@ impl Budget {
     }
 
     /// Records a crash of nodes that [`select`](Budget::select) has returned.
-    pub fn spend(&mut self, nodes: &[usize]) {
+    pub(super) fn spend(&mut self, nodes: &[usize]) {
         for node in nodes {
             if !self.crashed.contains(node) {
                 self.crashed.push(*node);

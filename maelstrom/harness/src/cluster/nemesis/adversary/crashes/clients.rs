@@ -67,7 +67,7 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    pub fn new(first_unused_value: u64, has_final_reads: bool) -> Clients {
+    pub(super) fn new(first_unused_value: u64, has_final_reads: bool) -> Clients {
         Clients {
             has_final_reads,
             written_keys: BTreeSet::new(),
@@ -82,7 +82,7 @@ impl Clients {
         }
     }
 
-    pub fn record_acknowledgement(&mut self, key: u64, value: u64) {
+    pub(super) fn record_acknowledgement(&mut self, key: u64, value: u64) {
         self.written_keys.insert(key);
         self.known_values.insert(key, value);
     }

@@ -40,7 +40,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    pub fn clear_crash_point(&mut self) {
+    pub(super) fn clear_crash_point(&mut self) {
         self.target = None;
         self.halted_before = None;
     }

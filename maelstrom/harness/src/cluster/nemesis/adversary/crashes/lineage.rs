@@ -55,7 +55,7 @@ impl Reach {
 
     /// Returns the nodes, starting with the one that passed the write to the most others. That is the leader, if there is
     /// one. The nodes before it may only have forwarded the request, so they come last.
-    pub fn nodes_from_hub(&self) -> Vec<usize> {
+    pub(super) fn nodes_from_hub(&self) -> Vec<usize> {
         let receiver_count = |node: &usize| {
             self.sources
                 .values()
@@ -73,7 +73,7 @@ impl Reach {
 
 impl Lineage {
     /// Starts to follow a write that a client sends to `node`.
-    pub fn add(&mut self, value: u64, key: u64, node: usize, invocation: usize) {
+    pub(super) fn add(&mut self, value: u64, key: u64, node: usize, invocation: usize) {
         let reach = Reach {
             nodes: vec![node],
             sources: BTreeMap::new(),
@@ -89,15 +89,15 @@ impl Lineage {
         self.writes.entry(value).or_insert(write);
     }
 
-    pub fn forget_writes(&mut self) {
+    pub(super) fn forget_writes(&mut self) {
         self.writes.clear();
     }
 
-    pub fn on_message_sent(&mut self, id: u64) {
+    pub(super) fn on_message_sent(&mut self, id: u64) {
         self.next_message_id = id + 1;
     }
 
-    pub fn on_message_delivered(&mut self, delivery: Delivery<'_>) {
+    pub(super) fn on_message_delivered(&mut self, delivery: Delivery<'_>) {
         if self.writes.is_empty() {
             return;
         }
@@ -138,28 +138,28 @@ impl Lineage {
     }
 
     /// Marks the writes that `result` shows for the first time as exposed, and returns their values.
-    pub fn expose_values_in(&mut self, result: &str) -> Vec<u64> {
+    pub(super) fn expose_values_in(&mut self, result: &str) -> Vec<u64> {
         numbers_in(result)
             .filter(|value| self.expose(*value))
             .collect()
     }
 
     /// Marks a write as exposed. Returns false if it already was, or if it belongs to an earlier round.
-    pub fn expose(&mut self, value: u64) -> bool {
+    pub(super) fn expose(&mut self, value: u64) -> bool {
         let write = self.writes.get_mut(&value);
         write.is_some_and(|write| !std::mem::replace(&mut write.is_exposed, true))
     }
 
-    pub fn get(&self, value: u64) -> Option<&Write> {
+    pub(super) fn get(&self, value: u64) -> Option<&Write> {
         self.writes.get(&value)
     }
 
     /// Returns whether holders are found by their values rather than by contact.
-    pub fn is_traced(&self) -> bool {
+    pub(super) fn is_traced(&self) -> bool {
         self.has_seen_value
     }
 
-    pub fn reach<'a>(&self, write: &'a Write) -> &'a Reach {
+    pub(super) fn reach<'a>(&self, write: &'a Write) -> &'a Reach {
         if self.is_traced() {
             &write.by_value
         } else {

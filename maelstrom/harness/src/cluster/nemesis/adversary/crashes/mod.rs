@@ -114,7 +114,7 @@ pub(crate) struct CrashAttack {
 impl CrashAttack {
     /// Creates an attack in which at most `crashes` different nodes crash. The workload's own values are below
     /// `first_unused_value`.
-    pub fn new(
+    pub(crate) fn new(
         crashes: usize,
         node_count: usize,
         has_final_reads: bool,

@@ -91,7 +91,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    pub fn sample(seed: Seed, number: u64) -> Plan {
+    pub(super) fn sample(seed: Seed, number: u64) -> Plan {
         let rng = &mut seed.stream(&format!("crash round {number}"));
         // A new key shows a loss under any consistency model. The same key has the same owners in a sharded cluster.
         let scouting_key = 2 * number + 1;

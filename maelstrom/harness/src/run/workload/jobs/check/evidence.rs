@@ -25,7 +25,7 @@ pub(super) struct Job<'a> {
 
 impl<'a> Job<'a> {
     /// Returns the worker that ran the job, according to the reply. Returns `None` if there was no successful reply.
-    pub fn worker(&self) -> Option<&'a str> {
+    pub(super) fn worker(&self) -> Option<&'a str> {
         let completion = self
             .completion
             .filter(|completion| completion.kind == Kind::Ok)?;
@@ -39,7 +39,7 @@ impl<'a> Job<'a> {
     }
 
     /// Returns the job's completion time, or its invocation time if it never completed.
-    pub fn end(&self) -> Duration {
+    pub(super) fn end(&self) -> Duration {
         self.completion.unwrap_or(self.invocation).time
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct JobLog<'a> {
 }
 
 impl<'a> JobLog<'a> {
-    pub fn from_history(history: &'a History) -> JobLog<'a> {
+    pub(super) fn from_history(history: &'a History) -> JobLog<'a> {
         let mut log = JobLog::default();
         for (invocation, completion) in history.pairs() {
             let value = &invocation.value;
@@ -88,7 +88,7 @@ impl<'a> JobLog<'a> {
     }
 
     /// Returns whether the job's reply names a worker, and that worker's final report lists the job.
-    pub fn is_confirmed(&self, job: &Job<'_>) -> bool {
+    pub(super) fn is_confirmed(&self, job: &Job<'_>) -> bool {
         let (Some(worker), Some(executors)) = (job.worker(), self.execution_counts.get(job.id))
         else {
             return false;
@@ -121,7 +121,7 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    pub fn from_history(history: &History) -> Faults {
+    pub(super) fn from_history(history: &History) -> Faults {
         Faults {
             intervals: fault_intervals(history),
         }
@@ -129,7 +129,7 @@ impl Faults {
 
     /// Returns whether a fault affected the node between `from` and `to`. A fault that delays messages is considered
     /// active until those messages have arrived.
-    pub fn affected_between(&self, node: &str, from: Duration, to: Duration) -> bool {
+    fn affected_between(&self, node: &str, from: Duration, to: Duration) -> bool {
         self.intervals.iter().any(|fault| {
             let delay = match &*fault.name {
                 "delays" | "latency spike" => MAX_MESSAGE_DELAY,
@@ -140,14 +140,14 @@ impl Faults {
     }
 
     /// Returns whether the node was killed after `from`. A killed node forgets which jobs it has executed.
-    pub fn was_killed_since(&self, node: &str, from: Duration) -> bool {
+    fn was_killed_since(&self, node: &str, from: Duration) -> bool {
         let mut kills = self.intervals.iter().filter(|fault| fault.name == "kill");
         kills.any(|kill| kill.affects(node) && kill.from >= from)
     }
 
     /// Returns every change in a node's speed as `(time, node, new slowness factor)`. The node's service times are
     /// multiplied by the factor, so 1 means full speed.
-    pub fn speed_changes(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
+    pub(super) fn speed_changes(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
         self.intervals.iter().flat_map(|fault| {
             let slowdowns = slowed_nodes(fault).map(|(node, factor)| (fault.from, node, factor));
             slowdowns.chain(slowed_nodes(fault).map(|(node, _)| (fault.to, node, 1.0)))
@@ -160,7 +160,7 @@ impl Faults {
     /// The job's start time is unknown. For each fault that slowed the node, this method estimates the start time as
     /// `completion_time - service_time * factor`. The fault's factor applies if the fault was active at that time and
     /// the job had already arrived. If no factor applies, the result is 1.
-    pub fn slowness_at_start(
+    pub(super) fn slowness_at_start(
         &self,
         node: &str,
         service_time: Duration,

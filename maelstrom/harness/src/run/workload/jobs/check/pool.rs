@@ -48,7 +48,7 @@ pub(super) struct Pool {
 }
 
 impl Pool {
-    pub fn new(capacities: &BTreeMap<String, Capacity>, faults: &Faults) -> Pool {
+    pub(super) fn new(capacities: &BTreeMap<String, Capacity>, faults: &Faults) -> Pool {
         let slots = capacities
             .values()
             .enumerate()
@@ -78,12 +78,12 @@ impl Pool {
     }
 
     /// Returns the time of the next speed change.
-    pub fn next_speed_change(&self) -> Option<f64> {
+    pub(super) fn next_speed_change(&self) -> Option<f64> {
         self.changes.last().map(|change| change.time)
     }
 
     /// Applies the speed changes that are due.
-    pub fn advance_to(&mut self, now: f64) {
+    pub(super) fn advance_to(&mut self, now: f64) {
         while let Some(change) = self.changes.pop_if(|change| change.time <= now) {
             let worker_slots = self
                 .slots
@@ -96,7 +96,7 @@ impl Pool {
     }
 
     #[cfg(test)]
-    pub fn at_full_speed(slots: usize) -> Pool {
+    pub(super) fn at_full_speed(slots: usize) -> Pool {
         let slot = |worker| Slot {
             worker,
             slowness: 1.0,
@@ -109,7 +109,7 @@ impl Pool {
 
     /// Schedules a speed change for the first slot. Calls must be in chronological order.
     #[cfg(test)]
-    pub fn with_speed_change(mut self, time: f64, slowness: f64) -> Pool {
+    pub(super) fn with_speed_change(mut self, time: f64, slowness: f64) -> Pool {
         let change = SpeedChange {
             time,
             worker: 0,

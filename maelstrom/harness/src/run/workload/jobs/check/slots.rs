@@ -57,7 +57,7 @@ pub(super) struct Execution<'a> {
 
 impl<'a> Execution<'a> {
     /// Returns the job's execution. Returns `None` if the job has no reply, or if the reply names an unknown worker.
-    pub fn from_job(
+    pub(super) fn from_job(
         job: &'a Job<'a>,
         capacities: &BTreeMap<String, Capacity>,
     ) -> Option<Execution<'a>> {

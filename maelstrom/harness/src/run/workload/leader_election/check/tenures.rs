@@ -17,17 +17,17 @@ pub struct Tenure {
     /// The node that was the leader.
     pub leader: String,
     /// The term.
-    pub term: Value,
+    pub(super) term: Value,
     /// The time at which the first claim completed, measured from the start of the run. The tenure must have begun by
     /// then.
     pub from: Duration,
     /// The time at which the last claim was invoked. The tenure lasted at least until then. If there is only one claim,
     /// `to` is before `from`, and the interval is empty.
-    pub to: Duration,
+    pub(super) to: Duration,
     /// The history index of the first claim's completion.
-    pub first_claim: usize,
+    pub(super) first_claim: usize,
     /// The history index of the last claim's completion.
-    pub last_claim: usize,
+    pub(super) last_claim: usize,
 }
 
 /// Returns the tenures for which there are claims, in the order of their first claims.

@@ -30,7 +30,7 @@ pub(super) struct OrderAnomalies {
 }
 
 impl OrderAnomalies {
-    pub fn find(ledger: &Ledger<'_>) -> OrderAnomalies {
+    pub(super) fn find(ledger: &Ledger<'_>) -> OrderAnomalies {
         let mut anomalies = OrderAnomalies::default();
         for (id, order) in &ledger.orders {
             let payments = order
@@ -49,12 +49,12 @@ impl OrderAnomalies {
         anomalies
     }
 
-    pub fn report(self, findings: &mut Findings) {
+    pub(super) fn report(self, findings: &mut Findings) {
         CATALOG.report_all(findings, self.examples, &ANOMALIES);
     }
 
     /// Returns whether no anomaly was found.
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.examples.is_empty()
     }
 

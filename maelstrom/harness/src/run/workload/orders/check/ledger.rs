@@ -19,7 +19,7 @@ pub(super) enum Decision {
 }
 
 impl Decision {
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Decision::Accepted => "accepted",
             Decision::Rejected => "rejected",
@@ -35,12 +35,12 @@ pub(super) struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    pub fn invocation_index(&self) -> HistoryIndex {
+    pub(super) fn invocation_index(&self) -> HistoryIndex {
         self.invocation.index
     }
 
     /// Returns the completion if the request succeeded.
-    pub fn ok_completion(&self) -> Option<&'a Operation> {
+    pub(super) fn ok_completion(&self) -> Option<&'a Operation> {
         self.completion
             .filter(|completion| completion.kind == Kind::Ok)
     }
@@ -59,7 +59,7 @@ pub(super) struct Attempts<'a> {
 
 impl<'a> Attempts<'a> {
     /// Returns the attempts that may have taken effect, that is, all attempts except definite failures.
-    pub fn possibly_applied(&self) -> impl Iterator<Item = &Attempt<'a>> {
+    pub(super) fn possibly_applied(&self) -> impl Iterator<Item = &Attempt<'a>> {
         let is_failure = |completion: &Operation| completion.kind == Kind::Fail;
         self.all
             .iter()
@@ -67,27 +67,27 @@ impl<'a> Attempts<'a> {
     }
 
     /// Returns the invocation index of the earliest attempt that may have taken effect.
-    pub fn earliest_effect_index(&self) -> Option<HistoryIndex> {
+    pub(super) fn earliest_effect_index(&self) -> Option<HistoryIndex> {
         self.possibly_applied().map(Attempt::invocation_index).min()
     }
 
     /// Returns the completions of the successful attempts.
-    pub fn ok_completions(&self) -> impl Iterator<Item = &'a Operation> {
+    pub(super) fn ok_completions(&self) -> impl Iterator<Item = &'a Operation> {
         self.all.iter().filter_map(Attempt::ok_completion)
     }
 
     /// Returns the index of the first successful completion.
-    pub fn first_reply_index(&self) -> Option<HistoryIndex> {
+    pub(super) fn first_reply_index(&self) -> Option<HistoryIndex> {
         self.ok_completions().map(|reply| reply.index).min()
     }
 
-    pub fn has_retries(&self) -> bool {
+    pub(super) fn has_retries(&self) -> bool {
         self.all.len() > 1
     }
 
     /// Returns whether any attempt has an unknown outcome. Such an attempt may take effect at any time after its
     /// invocation, even after the history ends.
-    pub fn has_unknown_outcome(&self) -> bool {
+    pub(super) fn has_unknown_outcome(&self) -> bool {
         self.all.iter().any(Attempt::has_unknown_outcome)
     }
 }
@@ -121,21 +121,21 @@ pub(super) struct Order<'a> {
 
 impl Order<'_> {
     /// Returns the first reply that shows `decision`.
-    pub fn evidence_for(&self, decision: Decision) -> Option<&Evidence<'_>> {
+    pub(super) fn evidence_for(&self, decision: Decision) -> Option<&Evidence<'_>> {
         self.evidence
             .iter()
             .find(|evidence| evidence.decision == decision)
     }
 
     /// Returns the history index of the first reply that shows `decision`.
-    pub fn decision_index(&self, decision: Decision) -> Option<HistoryIndex> {
+    pub(super) fn decision_index(&self, decision: Decision) -> Option<HistoryIndex> {
         self.evidence_for(decision)
             .map(|evidence| evidence.completion.index)
     }
 
     /// Returns whether the order may have been accepted. A reply that shows a rejection rules this out. Otherwise, it
     /// is enough that a reply shows an acceptance, or that an attempt to place the order may have taken effect.
-    pub fn may_be_accepted(&self) -> bool {
+    pub(super) fn may_be_accepted(&self) -> bool {
         if self.evidence_for(Decision::Rejected).is_some() {
             return false;
         }
@@ -167,11 +167,11 @@ pub(super) struct CompletedRead<'a> {
 }
 
 impl<'a> CompletedRead<'a> {
-    pub fn integer_field(&self, name: &str) -> i64 {
+    pub(super) fn integer_field(&self, name: &str) -> i64 {
         integer_field(&self.completion.value, name)
     }
 
-    pub fn node(&self) -> &'a str {
+    pub(super) fn node(&self) -> &'a str {
         string_field(&self.completion.value, "node")
     }
 }
@@ -189,7 +189,7 @@ pub(super) struct Ledger<'a> {
 }
 
 impl<'a> Ledger<'a> {
-    pub fn from_history(history: &'a History) -> Ledger<'a> {
+    pub(super) fn from_history(history: &'a History) -> Ledger<'a> {
         let mut ledger = Ledger::default();
         for (invocation, completion) in history.pairs() {
             ledger.record_attempt(Attempt {
@@ -271,7 +271,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Returns every product that appears in the history.
-    pub fn products(&self) -> std::collections::BTreeSet<&'a str> {
+    pub(super) fn products(&self) -> std::collections::BTreeSet<&'a str> {
         let order_lines = self.orders.values().flat_map(|order| &order.lines);
         let restocked_products = self.restocks.values().map(|restock| restock.product);
         let read_products = self

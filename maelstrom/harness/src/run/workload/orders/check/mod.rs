@@ -29,7 +29,7 @@ use std::time::Duration;
 use self::decisions::OrderAnomalies;
 use self::ledger::{Decision, Ledger};
 use self::movements::StockTotals;
-pub use self::stock::Oversold;
+pub(crate) use self::stock::Oversold;
 use crate::chart::{Chart, Mark, Series};
 use crate::cluster::trace::{fault_intervals, latencies};
 use crate::history::{History, Kind};
@@ -104,7 +104,7 @@ impl_analysis_from_report!(OrdersAnalysis, requires_complete_run: "no-final-answ
 
 impl OrdersAnalysis {
     /// Returns the first product that was oversold.
-    pub fn oversold(&self) -> Option<&Oversold> {
+    pub(crate) fn oversold(&self) -> Option<&Oversold> {
         self.oversold.as_ref()
     }
 }

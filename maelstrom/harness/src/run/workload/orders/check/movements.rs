@@ -59,7 +59,7 @@ pub(super) struct StockTotals([RunningTotal; TOTAL_KIND_COUNT]);
 
 impl StockTotals {
     /// Computes the running totals for every product.
-    pub fn per_product<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockTotals> {
+    pub(super) fn per_product<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockTotals> {
         let mut changes: BTreeMap<&str, [Vec<(HistoryIndex, i64)>; TOTAL_KIND_COUNT]> =
             BTreeMap::new();
         let mut add_change = |product, kind: TotalKind, position: Option<HistoryIndex>, change| {
@@ -115,7 +115,7 @@ impl StockTotals {
     }
 
     /// Returns the running total for `kind` just before the history entry at `index`.
-    pub fn total_before(&self, index: HistoryIndex, kind: TotalKind) -> i64 {
+    pub(super) fn total_before(&self, index: HistoryIndex, kind: TotalKind) -> i64 {
         self.0[kind as usize].total_before(index)
     }
 
@@ -133,7 +133,7 @@ impl StockTotals {
     /// Returns the lowest stock that could have been available to an order between `start` and `end`. Assumes that
     /// every concurrent order took all the units that it requested. `own_quantity` is the number of units that the
     /// order itself requested. Those units are not subtracted from the stock.
-    pub fn min_stock_between(
+    pub(super) fn min_stock_between(
         &self,
         start: HistoryIndex,
         end: HistoryIndex,
@@ -147,7 +147,10 @@ impl StockTotals {
 
     /// Returns the bounds on a product's statistics, which clients read at the end of a run. There are two counters:
     /// the number of accepted orders and the number of units sold. Each is returned as `(name, min, max)`.
-    pub fn statistics_bounds(&self, read: &CompletedRead<'_>) -> [(&'static str, i64, i64); 2] {
+    pub(super) fn statistics_bounds(
+        &self,
+        read: &CompletedRead<'_>,
+    ) -> [(&'static str, i64, i64); 2] {
         let start = read.invocation.index;
         let end = read.completion.index;
         let bounds = |name, certain, possible| {
@@ -177,7 +180,7 @@ pub(super) struct BoundsViolation {
 }
 
 impl BoundsViolation {
-    pub fn describe_bounds(self) -> String {
+    pub(super) fn describe_bounds(self) -> String {
         let BoundsViolation { min, max, .. } = self;
         match min.cmp(&max) {
             Ordering::Less => format!("it must be between {min} and {max}"),

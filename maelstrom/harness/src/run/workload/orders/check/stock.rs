@@ -13,8 +13,7 @@ use crate::run::workload::findings::string_field;
 
 /// A product that was *oversold*: more units were sold than had been restocked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Oversold {
+pub(crate) struct Oversold {
     /// The product.
     pub product: String,
     /// The product's restocks and accepted orders, up to and including the order that exceeded the stock.
@@ -23,8 +22,7 @@ pub struct Oversold {
 
 /// A change in a product's stock: either a restock or an accepted order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Movement {
+pub(crate) struct Movement {
     /// An index into the history. For a restock, it points to the first attempt that may have taken effect. For an
     /// order, it points to the first reply that confirms the order's acceptance.
     pub operation: usize,

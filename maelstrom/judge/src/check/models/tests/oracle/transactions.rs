@@ -223,7 +223,7 @@ impl TxnHistory {
     }
 
     /// Returns whether some commit order satisfies the named consistency model.
-    pub fn holds(&self, name: &str) -> bool {
+    pub(super) fn holds(&self, name: &str) -> bool {
         let name = canonical_name(name);
         exists_execution(
             &self.spans,
