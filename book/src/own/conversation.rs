@@ -36,8 +36,8 @@ const CATALOG_REQUEST: &str = r#""catalog""#;
 ///   operations and faults that the token selects.
 ///
 /// If the request sets [`own`](RunRequest::own), the caller runs the nodes itself, and the simulator provides the rest
-/// of the cluster. The simulator first returns an [`EventBatch`](super::EventBatch) for the nodes to process. The
-/// caller replies with a [`NodeOutput`](super::NodeOutput). These two steps repeat until the run ends. The simulator
+/// of the cluster. The simulator first returns an `EventBatch` for the nodes to process. The
+/// caller replies with a `NodeOutput`. These two steps repeat until the run ends. The simulator
 /// then returns the response, which also has a field `warnings`. If the caller sends a new request instead of node
 /// output, the run is abandoned.
 #[derive(Default)]

@@ -167,7 +167,6 @@ impl SupervisedHost {
 
     /// Declares that the caller scales this host's time. The delays of starts and deliveries stand
     /// for the machine, so they keep their length in the test's time.
-    #[doc(hidden)]
     pub fn scaled_by(mut self, timer_scale: TimerScale) -> SupervisedHost {
         self.timer_scale = timer_scale;
         self

@@ -49,7 +49,6 @@ impl CannotSimulate {
     }
 
     /// Returns a sentence that says how to simulate in a container instead.
-    #[doc(hidden)]
     pub fn container_advice() -> String {
         container::advice()
     }

@@ -6,7 +6,6 @@ use std::{fmt, io};
 /// A reason why a *guest* cannot start or continue. A guest is a program that the supervisor runs in virtual time. The
 /// `Display` texts refer to the guest as "it".
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Error {
     /// This machine cannot supervise any program.
     Unavailable(Unavailable),
@@ -43,7 +42,6 @@ pub enum Error {
 
 /// A reason why this machine cannot supervise any program.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Unavailable {
     /// The operating system is not Linux. The string names the actual operating system.
     OperatingSystem(&'static str),

@@ -137,20 +137,17 @@ impl Supervisor {
 
     /// Starts the wall clock of later guests at about the real time, so that they see the real timestamps of files. Their
     /// runs are not reproducible.
-    #[doc(hidden)]
     pub fn use_real_date(&self) {
         self.0.use_real_date();
     }
 
     /// Ends every computation of a guest as if it had reached the limit on CPU time, once `should_stop` returns `true`.
     /// Another thread calls that function every few milliseconds.
-    #[doc(hidden)]
     pub fn stop_when(&self, should_stop: impl Fn() -> bool + Send + 'static) {
         self.0.stop_when(Box::new(should_stop));
     }
 
     /// Lets the calling thread use all cores again. The guests still work, but run more slowly.
-    #[doc(hidden)]
     pub fn unpin(&self) {
         self.0.unpin();
     }
@@ -226,7 +223,7 @@ impl Guest {
         self.0.exit_status()
     }
 
-    /// Skews the guest's wall clock by `offset_ms` milliseconds. The clock then reads [`WALL_CLOCK_ORIGIN`] plus the
+    /// Skews the guest's wall clock by `offset_ms` milliseconds. The clock then reads a fixed origin plus the
     /// virtual time plus the offset. The monotonic clock does not change.
     pub fn set_clock_offset(&mut self, offset_ms: i64) {
         self.0.set_clock_offset(offset_ms);
@@ -245,38 +242,32 @@ impl Guest {
     }
 
     /// Watches the guest's changes to the files below `guest_path`, which must be in a mounted directory.
-    #[doc(hidden)]
     pub fn watch_directory(&mut self, guest_path: PathBuf) {
         self.0.watch_directory(guest_path);
     }
 
     /// Returns whether the guest has tried to change a file in the [watched](Guest::watch_directory) directory.
-    #[doc(hidden)]
     pub fn has_changed_directory(&self) -> bool {
         self.0.has_changed_directory()
     }
 
     /// Halts all threads just before a change to the watched directory. The guest may first create, truncate, rename or
     /// remove files `rearrangements` times, and then make `changes` more changes, writes included.
-    #[doc(hidden)]
     pub fn halt_after(&mut self, rearrangements: u32, changes: u32) {
         self.0.halt_after(rearrangements, changes);
     }
 
     /// Undoes [`halt_after`](Guest::halt_after). A guest that has halted continues.
-    #[doc(hidden)]
     pub fn cancel_halt(&mut self) {
         self.0.cancel_halt();
     }
 
     /// If the guest has halted, returns what it was about to do, such as `write to "log"`.
-    #[doc(hidden)]
     pub fn halted_before(&self) -> Option<&str> {
         self.0.halted_before()
     }
 
     /// Returns the real IDs of the guest's live processes, oldest first.
-    #[doc(hidden)]
     pub fn process_ids(&self) -> Vec<i32> {
         self.0.process_ids()
     }
@@ -284,14 +275,12 @@ impl Guest {
     /// Sends a signal to one of the guest's [processes](Guest::process_ids), and gives the guest a new budget of CPU
     /// time. This also wakes a guest that failed with [`Error::Spin`] or [`Error::Busy`]. From then on, the guest's
     /// run is not reproducible.
-    #[doc(hidden)]
     pub fn signal(&mut self, process_id: i32, signal: i32) {
         self.0.signal(process_id, signal);
     }
 
     /// Stops tracing one of the guest's [processes](Guest::process_ids), so that a debugger can attach to it. The process
     /// stays stopped until the guest is dropped, which kills it. The guest must not run again.
-    #[doc(hidden)]
     pub fn release(&mut self, process_id: i32) {
         self.0.release(process_id);
     }

@@ -29,8 +29,7 @@ pub(super) struct DurableState {
 
 impl<C: Command> Raft<C> {
     /// Returns the messages that may be sent while the latest output is being written. During a write, the driver calls
-    /// this method whenever a message arrives, and when
-    /// [`heartbeat_deadline_during_write`](Self::heartbeat_deadline_during_write) is reached.
+    /// this method whenever a message arrives, and when a heartbeat is due.
     pub fn take_messages_during_write(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
         self.advance_clock(now);
         if self

@@ -11,6 +11,7 @@ use crate::history::{History, Operation, Process};
 /// Which nodes were connected at each time of a run, and when they restarted. A node is identified
 /// by its position in the list of names.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct Connectivity {
     nodes: Vec<String>,
     /// The periods in order. The first starts at time zero.

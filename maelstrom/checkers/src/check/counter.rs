@@ -86,6 +86,7 @@ fn is_acceptable(value: &Value, ranges: &[(i128, i128)]) -> bool {
 /// For speed, equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for
 /// the remainder. Each group then acts as one large delta. This yields the same sums, but *k* equal
 /// deltas take only about log *k* steps.
+#[doc(hidden)]
 pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
     // Small deltas go first because they fill gaps, which keeps the number of ranges low.

@@ -5,6 +5,7 @@ use super::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::History;
 
+#[doc(inline)]
 pub use super::references::cite_without_process;
 
 /// The maximum number of examples in the text of a finding.
@@ -64,6 +65,7 @@ impl Findings {
 
     /// Adds a finding that lists the malformed replies. A reply that violates the protocol is an
     /// anomaly by itself, whatever the rest of the history contains.
+    #[doc(hidden)]
     pub fn add_malformed_replies(&mut self, history: &History) {
         // If a reply is malformed, the client stores an exception in the operation.
         let malformed = history.clients().filter(|op| op.exception.is_some());
@@ -130,6 +132,7 @@ pub fn first_example(text: &str) -> &str {
 
 /// Returns whether `findings` contains an anomaly whose name is not in `excluded`. After an
 /// interrupted run, callers exclude the anomalies that only a complete run can prove.
+#[doc(hidden)]
 pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
     names.any(|name| !excluded.contains(&name))

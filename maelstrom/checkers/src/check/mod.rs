@@ -15,6 +15,7 @@ mod interner;
 pub mod linearizable;
 pub mod log;
 pub mod object;
+#[doc(hidden)]
 pub mod references;
 pub mod set_full;
 #[doc(hidden)]
@@ -34,6 +35,7 @@ use crate::history::{History, NotWellFormed};
 
 pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
+#[doc(inline)]
 pub use references::cite;
 
 /// The key in a results map that holds the real verdict of Eddy, our test harness.
@@ -41,6 +43,7 @@ pub use references::cite;
 /// Eddy can check some histories that crash Maelstrom's checker. To match Maelstrom, Eddy sets
 /// `:valid?` to `:unknown` for such a history. It then adds this key, whose value is `true` if Eddy
 /// found the history valid and `false` otherwise.
+#[doc(hidden)]
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
 /// The outcome of a check. Verdicts are ordered by severity (valid, unknown, invalid), so the
@@ -68,6 +71,7 @@ impl Verdict {
 
     /// Reads the verdict from the `:valid?` key of a results map. Returns `Valid` if the key is
     /// missing.
+    #[doc(hidden)]
     pub fn of_results(results: &Value) -> Verdict {
         match results.get("valid?") {
             None | Some(Value::Bool(true)) => Verdict::Valid,
@@ -95,6 +99,7 @@ impl Verdict {
     }
 
     /// Returns the exit code of a run with this verdict.
+    #[doc(hidden)]
     pub fn exit_code(self) -> u8 {
         match self {
             Verdict::Valid => 0,

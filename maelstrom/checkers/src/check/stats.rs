@@ -13,6 +13,7 @@ use crate::history::{History, Kind};
 
 /// The functions that are not expected to succeed. `crash` deliberately crashes a client, and
 /// `debug-topic-partitions` is only informational.
+#[doc(hidden)]
 pub const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
 /// The number of completed operations with each outcome.
@@ -93,6 +94,7 @@ pub fn check(history: &History) -> StatsAnalysis {
 impl StatsAnalysis {
     /// Relaxes the check, so that one successful operation in the whole run is enough. Use this
     /// method if the injected faults make even a correct cluster unavailable most of the time.
+    #[doc(hidden)]
     pub fn accepting_any_success(self) -> StatsAnalysis {
         StatsAnalysis {
             accepts_any_success: true,

@@ -14,6 +14,7 @@ use super::{Float, Value};
 /// A handle to a value. A cell is valid only with the [`Cells`] arena that created it. Equal cells always represent
 /// equal values. The converse is not true: two equal lists can have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[doc(hidden)]
 pub struct Cell(u64);
 
 // The lowest bits of a cell hold one of the tags below. The remaining bits are the cell's payload. The tag `CONSTANT`
@@ -88,6 +89,7 @@ impl Cell {
 
 /// The arena that stores the strings, lists and other large values that cells refer to.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct Cells {
     /// The elements of all lists.
     elements: Vec<Cell>,

@@ -48,6 +48,7 @@ fn has_long_number(text: &str) -> bool {
 
 /// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json). Integers beyond
 /// 64 bits are written as numbers again.
+#[doc(hidden)]
 pub fn json_text(json: &Json) -> String {
     let mut text = String::new();
     write_json(json, &mut text);
@@ -55,6 +56,7 @@ pub fn json_text(json: &Json) -> String {
 }
 
 /// Returns whether a value from [`parse_json`] is an integer, of any size.
+#[doc(hidden)]
 pub fn is_json_integer(json: &Json) -> bool {
     json.is_i64() || json.is_u64() || big_integer_digits(json).is_some()
 }
@@ -100,6 +102,7 @@ fn write_json(json: &Json, out: &mut String) {
 }
 
 /// Appends a JSON object with the given fields to `out`.
+#[doc(hidden)]
 pub fn write_fields<'a>(
     fields: impl IntoIterator<Item = (&'a String, &'a Json)>,
     out: &mut String,

@@ -125,6 +125,7 @@ impl Value {
 
     /// Creates a value from a single-precision (32-bit) float. The value prints with 32-bit precision, as the floats in
     /// Maelstrom's results do.
+    #[doc(hidden)]
     pub fn single(value: f32) -> Value {
         // Convert to text and back instead of casting, because `0.1f32 as f64` would print as 0.10000000149011612.
         Value::Float(Float(
@@ -227,6 +228,7 @@ impl Value {
 
     /// Looks up several keys in a map, ignoring case. `names` is a space-separated list of keys. Returns the values of
     /// those keys, sorted by key.
+    #[doc(hidden)]
     pub fn field_values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_wanted = |name: &str| {
             names

@@ -4,6 +4,7 @@ use super::Value;
 
 /// Normalizes a name by converting it to lowercase and keeping only letters and digits. For example, `compare-and-set`
 /// and `compareAndSet` become equal.
+#[doc(hidden)]
 pub fn normalize_name(word: &str) -> String {
     let letters = word.chars().filter(|c| c.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()

@@ -31,6 +31,7 @@ impl Display for Value {
 
 /// A map that prints its entries in the given order instead of sorting them. The keys are printed as keywords. The
 /// format string `"{:#}"` prints each entry on its own line.
+#[doc(hidden)]
 pub struct InOrder<'a>(pub Vec<(&'a str, Value)>);
 
 impl InOrder<'_> {

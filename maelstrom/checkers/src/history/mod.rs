@@ -167,6 +167,7 @@ impl History {
     }
 
     /// Creates an empty history that does not deduplicate values. Use this for a history that is discarded soon.
+    #[doc(hidden)]
     pub fn short_lived() -> History {
         let mut history = History::default();
         history.value_cache.is_disabled = true;
@@ -189,6 +190,7 @@ impl History {
 
     /// Like [`push`](History::push), but keeps the entry's own index. If that index is not greater than all earlier
     /// indices, the entry gets the next free index instead.
+    #[doc(hidden)]
     pub fn push_numbered(&mut self, mut operation: Operation) -> &Operation {
         operation.index = operation.index.max(self.next_index());
         self.append(operation)

@@ -53,6 +53,7 @@ impl Operation {
 
     /// Appends the operation to `out` as one line of `history.edn`, without the line break. This method avoids copying
     /// values, because a run can write tens of thousands of lines per second.
+    #[doc(hidden)]
     pub fn write_edn(&self, out: &mut String) {
         let index = self.index;
         let time = self.time.as_nanos();
@@ -73,6 +74,7 @@ impl Operation {
 
     /// Returns the operation as one line of `history.txt`: process, type, function, value and error,
     /// separated by tabs.
+    #[doc(hidden)]
     pub fn text_line(&self) -> String {
         let mut line = String::new();
         self.write_text(&mut line);
@@ -80,6 +82,7 @@ impl Operation {
     }
 
     /// Appends the operation to `out` as one line of `history.txt`, without the line break.
+    #[doc(hidden)]
     pub fn write_text(&self, out: &mut String) {
         let process = self.process;
         let kind = self.kind.name();
@@ -95,6 +98,7 @@ impl Operation {
 
     /// Returns the operation as one line of JSON. The JSON object has an extra field, `edn`, that holds the operation's
     /// exact EDN form.
+    #[doc(hidden)]
     pub fn json_line(&self) -> String {
         let mut line = String::new();
         self.write_json(&mut line);
@@ -110,6 +114,7 @@ impl Operation {
     ///
     /// JSON has no keywords or sets, so converting an operation can lose information. If the conversion might be lossy,
     /// the line includes the field `edn`, which holds the operation's exact EDN form. Otherwise that field is omitted.
+    #[doc(hidden)]
     pub fn write_compact_json(&self, out: &mut String) {
         let is_exact = self.process != Process::Nemesis
             && self.optional_fields().next().is_none()
@@ -157,6 +162,7 @@ fn is_exact_in_json(value: &Value) -> bool {
 
 impl History {
     /// Formats the history with one line per operation. `format_line` formats a single operation.
+    #[doc(hidden)]
     pub fn to_lines(&self, format_line: impl Fn(&Operation) -> String) -> String {
         self.iter().map(|op| format_line(op) + "\n").collect()
     }

@@ -78,6 +78,7 @@ const TYPE_MEANINGS: [(&str, Kind); 4] = [
 /// # Ok::<(), anyhow::Error>(())
 /// ```
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct Dialect {
     fields: BTreeMap<String, FieldMeaning>,
     types: BTreeMap<String, Kind>,
@@ -98,6 +99,7 @@ pub struct Dialect {
 /// The sort key that puts a file's entries in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub enum Order {
     /// Each entry's position in the file.
     File,

@@ -48,6 +48,7 @@ const NO_INDEX: u32 = u32::MAX;
 
 /// A compact representation of a history file. The entries are in chronological order.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct Transcript {
     /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
     pub cells: Cells,
@@ -181,7 +182,7 @@ impl Transcript {
     }
 
     /// Returns the number of entries.
-    pub fn len(&self) -> usize {
+    pub fn entry_count(&self) -> usize {
         self.entries.len()
     }
 

@@ -23,7 +23,6 @@ pub(super) const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "uns
 const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
 /// A search is inconclusive if fewer than one in this many runs has a verdict.
-#[doc(hidden)]
 pub const MAX_RUNS_PER_VERDICT: usize = 4;
 
 /// How a run ended.
@@ -154,7 +153,6 @@ impl Ending {
     }
 
     /// Returns whether a run that was interrupted with this ending would have failed in any case.
-    #[doc(hidden)]
     pub fn holds_for_partial_history(self) -> bool {
         matches!(self, Ending::Anomaly | Ending::ProvenBug)
     }

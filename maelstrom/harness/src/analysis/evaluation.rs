@@ -1,7 +1,7 @@
 //! Checks, explains and stores a run that has ended. `eddy test`, `eddy analyze` and the Rust API all take these steps:
 //!
 //! 1. [`check()`] gives the verdict.
-//! 2. [`RunTrace::explain`] finds out how the first anomaly came about.
+//! 2. [`RunTrace`] finds out how the first anomaly came about.
 //! 3. [`RunWriter`] writes the history, the report and the results.
 //!
 //! The steps are separate because the later ones are slow for a large run. The command line prints the verdict between
@@ -44,7 +44,6 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
 
 /// Adds to the results of the checkers what the harness observed beyond the history, in a run that has just ended or in a
 /// stored one.
-#[doc(hidden)]
 pub fn add_observations(
     results: &mut Results,
     warnings: &[Warning],
@@ -68,7 +67,6 @@ pub fn add_observations(
 }
 
 /// Returns whether [`RunTrace::explain`] may have something to say about a run.
-#[doc(hidden)]
 pub fn needs_explanation(outcome: &Outcome, results: &Results) -> bool {
     outcome.recovery_record.stall.is_some() || has_problem(results, &outcome.warnings)
 }
@@ -141,7 +139,6 @@ impl RunTrace {
 
     /// Explains a stored run, which cannot be replayed, without going beyond what the replays showed at the time. `story`
     /// is the entry of that name in its `results.json`.
-    #[doc(hidden)]
     pub fn explain_again(&self, run: &RunSummary<'_>, results: &mut Results, story: &Json) {
         let replay = story["replay"].as_str();
         if replay.is_some() && story["cause"].is_null() {

@@ -83,7 +83,6 @@ impl Metric {
     }
 
     /// Reverses [`connected`](Metric::connected), and returns any other metric as it is.
-    #[doc(hidden)]
     pub fn plain(&self) -> Metric {
         let latency = LATENCIES
             .into_iter()
@@ -92,7 +91,6 @@ impl Metric {
     }
 
     /// Returns whether this is a quantile of the connected latencies.
-    #[doc(hidden)]
     pub fn is_connected(&self) -> bool {
         self.plain() != *self
     }

@@ -17,7 +17,6 @@ pub trait Observer {
     fn observe(&mut self, _event: Event<'_>) {}
 
     /// Returns whether the rest of the run is of no interest. The run then aborts before it waits for the next event.
-    #[doc(hidden)]
     fn has_seen_enough(&self) -> bool {
         false
     }
@@ -97,7 +96,6 @@ pub enum Event<'a> {
     /// A node wrote a line to stderr that is not a state.
     Logged(&'a LogLine),
     /// A node wrote a message to a client that no longer exists. The message is not delivered.
-    #[doc(hidden)]
     SentToGoneClient {
         /// The name of the client.
         client: &'a str,
@@ -105,15 +103,12 @@ pub enum Event<'a> {
         body: &'a str,
     },
     /// The run began a phase, or its time has advanced noticeably.
-    #[doc(hidden)]
     Reached(Position),
     /// The recovery check may have a long wait ahead. The history is final, and these are its warnings.
-    #[doc(hidden)]
     Waiting(&'a History, &'a [Warning]),
 }
 
 /// How far a run has come.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position {
     /// The name of the phase.
@@ -139,7 +134,6 @@ pub struct Completed<'a> {
 
 /// A message at the moment when it is sent or delivered.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Transit<'a> {
     /// The time of the event.
     pub(super) at: Duration,
@@ -152,13 +146,11 @@ pub struct Transit<'a> {
     /// The body as JSON.
     pub body: &'a Body,
     /// The sender that the message names. It differs from `src` if a node relays a message under another's name.
-    #[doc(hidden)]
     pub named_src: Endpoint<'a>,
 }
 
 /// The sender or the receiver of a message.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Endpoint<'a> {
     /// The ID in the network. The ID of a node is its index.
     pub(super) id: EndpointId,

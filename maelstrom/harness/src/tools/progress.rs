@@ -34,7 +34,6 @@ pub fn spinner() -> ProgressBar {
 }
 
 /// Returns a short bar without a count, or a spinner if there is no `total`. It is erased when dropped.
-#[doc(hidden)]
 pub fn gauge(total: Option<u64>, is_hidden: bool) -> ProgressBar {
     match total {
         Some(total) => start_indicator(ProgressBar::new(total), "{bar:16}", is_hidden),
@@ -43,7 +42,6 @@ pub fn gauge(total: Option<u64>, is_hidden: bool) -> ProgressBar {
 }
 
 /// Prints a line to stderr, above any indicators.
-#[doc(hidden)]
 pub fn print_above(line: impl fmt::Display) {
     INDICATORS.suspend(|| eprint_line(line));
 }

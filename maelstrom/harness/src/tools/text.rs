@@ -33,7 +33,6 @@ pub fn counted(count: usize, noun: &str) -> String {
 }
 
 /// Quotes a word for a shell, if necessary.
-#[doc(hidden)]
 pub fn shell_quote(word: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
     if !word.is_empty() && word.chars().all(is_safe) {
@@ -197,7 +196,6 @@ pub fn rounded(number: f64, decimals: usize) -> String {
 }
 
 /// Returns the text with an uppercase first letter.
-#[doc(hidden)]
 pub fn capitalized(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().into_iter().flat_map(char::to_uppercase);

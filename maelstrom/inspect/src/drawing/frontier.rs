@@ -103,7 +103,6 @@ pub struct Point {
 }
 
 /// The measurements of one program with several settings, which a line connects in this order.
-#[doc(hidden)]
 pub struct Curve {
     /// The name in the legend.
     pub name: String,

@@ -24,7 +24,6 @@ use eddy_harness::cluster::trace::{EndpointRole, MessageRow, MessageTable, role}
 use eddy_harness::workload::Decoder;
 
 pub use advice::{Advice, advise};
-#[doc(hidden)]
 pub use path::{CutOff, PathHints};
 pub use path::{Hop, Path};
 pub use spread::{Untraceable, ValueStats};

@@ -35,7 +35,6 @@ pub struct Hop {
 }
 
 /// How faults delayed one hop.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct CutOff {
@@ -46,9 +45,9 @@ pub struct CutOff {
 }
 
 /// What a run's history and results know about its slowest value.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct PathHints<'a> {
+    /// Which nodes could exchange messages at each time, if the history says so.
     pub connectivity: Option<&'a Connectivity>,
     /// The value with the highest connected latency, and the node whose reads missed it.
     pub slowest_read: Option<(i64, &'a str)>,

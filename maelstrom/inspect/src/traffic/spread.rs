@@ -47,7 +47,6 @@ pub struct ValueStats {
     /// node from the value's origin.
     pub slowest: Option<Path>,
     /// How faults delayed each hop of `slowest`.
-    #[doc(hidden)]
     pub slowest_cut_off: Vec<CutOff>,
     /// Whether the network dropped a value on some link, and the sender later resent the value on that link.
     #[serde(skip)]

@@ -86,7 +86,7 @@ impl Challenge {
             .unwrap_or_else(|| panic!("{} has no strategy {name:?}", self.name))
     }
 
-    /// Returns a [step](Self::step) together with this challenge.
+    /// Returns a step together with this challenge.
     pub fn solution(&self, name: &str) -> Solution<'_> {
         Solution {
             challenge: self,

@@ -138,6 +138,7 @@ fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) ->
 /// Returns `true` if a quick check proves that the calls on a register are linearizable.
 /// `value_count` is the number of distinct values. A result of `false` proves nothing. In that
 /// case, call [`check_keyed_history`] for the verdict and its explanation.
+#[doc(hidden)]
 pub fn is_provably_linearizable(calls: &[Call], value_count: usize) -> bool {
     match UniqueWrites::new(calls, value_count) {
         Some(unique_writes) => unique_writes.linearize().is_ok(),

@@ -1,11 +1,13 @@
 //! The sequential specification of a compare-and-set register.
 
 /// A register value, interned as a small integer.
+#[doc(hidden)]
 pub type Symbol = u32;
 
 /// An operation on a register together with its result. The linearizability search treats equal
 /// operations as interchangeable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub enum RegisterOp {
     /// A read that returned this value.
     Read(Symbol),

@@ -16,6 +16,7 @@ use super::model::{RegisterOp, Symbol};
 
 /// One operation on the register, with its invocation and return times.
 #[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
 pub struct Call {
     /// The operation and its result.
     pub op: RegisterOp,

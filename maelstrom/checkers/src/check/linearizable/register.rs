@@ -12,6 +12,7 @@ use crate::history::{History, Kind, Operation};
 
 /// The search represents each value by a small integer, its *symbol*. This is the symbol of the
 /// register's initial value, which is `nil` by default but can be set in `Options::initial`.
+#[doc(hidden)]
 pub const INITIAL_SYMBOL: Symbol = 0;
 
 /// The history of one key.

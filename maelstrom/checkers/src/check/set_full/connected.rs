@@ -25,6 +25,7 @@ use crate::history::{History, Operation};
 /// The element with the highest connected latency.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct SlowestElement {
     /// The element.
     pub element: Value,

@@ -143,6 +143,7 @@ impl SetAnalysis {
 
     /// Returns the element with the highest connected latency. Returns `None` if that latency is
     /// zero or unknown, or if the nodes are unknown.
+    #[doc(hidden)]
     pub fn slowest_element(&self) -> Option<&SlowestElement> {
         self.connected_latencies.slowest.as_ref()
     }
@@ -173,6 +174,7 @@ pub fn check(history: &History, add_function: &str) -> SetAnalysis {
 
 /// A function that maps a client process to the name of its node, or to `None` if the node is
 /// unknown.
+#[doc(hidden)]
 pub type NodeOf<'a> = dyn Fn(Process) -> Option<String> + 'a;
 
 /// Checks the history of a known cluster. The explanation names nodes instead of processes, and the connected latencies

@@ -221,6 +221,7 @@ impl TxnAnalysis {
     /// gets the verdict `Invalid` instead of `Unknown`. Maelstrom does this for the
     /// `txn-rw-register` workload, where such a history means that the nodes returned nothing
     /// useful.
+    #[doc(hidden)]
     pub fn with_dependencies_demanded(mut self) -> TxnAnalysis {
         self.verdict_if_empty = Verdict::Invalid;
         self

@@ -115,6 +115,7 @@ impl Example {
 /// A dependency between two transactions of a cycle, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Dependency {
     /// The history index of the first transaction. This is the index of its completion, or of its
     /// invocation if it never completed.

@@ -18,6 +18,7 @@ use super::transaction::Key;
 use crate::edn::Value;
 
 /// A transaction, identified by its index.
+#[doc(hidden)]
 pub type Node = usize;
 
 /// The kind of a dependency.

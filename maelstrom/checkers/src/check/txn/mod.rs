@@ -38,6 +38,7 @@ pub mod rw_register;
 pub(crate) mod search;
 #[cfg(test)]
 mod testing;
+#[doc(hidden)]
 pub mod transaction;
 mod words;
 

@@ -12,6 +12,7 @@ use super::graph::Node;
 /// are sorted by end time. The predecessors of any transaction form a prefix of that list, so only
 /// the length of the prefix is stored.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct RealTime {
     /// The committed transactions, in completion order.
     completed: Vec<u32>,

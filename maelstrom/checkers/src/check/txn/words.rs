@@ -7,6 +7,7 @@ use crate::edn::Value;
 ///
 /// A step is a read, a write, an append, or a Kafka-style send or poll. If a read returned a list,
 /// only the last `elements_max` elements are shown.
+#[doc(hidden)]
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let words: Vec<String> = step_verb(step)
         .into_iter()
@@ -59,6 +60,7 @@ pub fn step_object(step: &Value, elements_max: usize) -> Option<String> {
 }
 
 /// Formats a whole transaction.
+#[doc(hidden)]
 pub fn format_transaction(transaction: &Value) -> String {
     let steps: Vec<String> = transaction
         .as_seq()

@@ -33,6 +33,7 @@ const MAGIC_LENGTH: u64 = 8;
 
 /// The maximum length of the text that [`read_text`] returns, in bytes. Test suite files, fault
 /// schedules and node lists are far shorter.
+#[doc(hidden)]
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
 /// The maximum number of nested gzip layers. More than one layer is allowed, because a gzipped file
@@ -47,6 +48,7 @@ const MAX_GZIP_LAYERS: usize = 3;
 ///
 /// Returns an error if the file cannot be read, is in another encoding, or is longer than
 /// [`MAX_TEXT_BYTES`].
+#[doc(hidden)]
 pub fn read_text(path: &Path) -> Result<String> {
     let mut bytes = Vec::new();
     decoding_reader(File::open(path)?)?

@@ -61,11 +61,9 @@ pub use crate::run::check::explanation::picture::{
     Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction,
 };
 pub use crate::run::check::explanation::{Event, Evidence, Explanation, Record};
-#[doc(hidden)]
 pub use onset::warning_with_operation;
 pub use phrases::value_in_words;
 pub use replayer::Replay;
-#[doc(hidden)]
 pub use replayer::Replayer;
 pub(crate) use results::{WholeRun, has_problem};
 pub use spread::{Receipt, Spread};

@@ -192,7 +192,6 @@ pub(super) fn cited_operation(warnings: &[Warning]) -> Option<usize> {
 }
 
 /// Returns the first warning that proves a bug by an operation. Without a story, that warning is the run's headline.
-#[doc(hidden)]
 pub fn warning_with_operation(warnings: &[Warning]) -> Option<&Warning> {
     proofs(warnings).find(|warning| first_operation_in(&warning.first).is_some())
 }

@@ -17,6 +17,7 @@ use crate::history::{Operation, Process};
 
 /// An operation with its time and client thread. Its text format is `MILLISECONDS THREAD FUNCTION VALUE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct PinnedOperation {
     at_ms: u64,
     thread: usize,

@@ -26,12 +26,9 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::tools::stacks::{Dump, Exception};
-#[doc(hidden)]
 pub use build_tool::BuildTool;
-#[doc(hidden)]
 pub use crash_point::CrashPoint;
 pub use file_name::file_names;
-#[doc(hidden)]
 pub use hang::Hang;
 pub use message_limit::TooManyMessages;
 #[cfg(unix)]
@@ -39,7 +36,6 @@ pub use output::Outputs;
 #[cfg(unix)]
 pub(crate) use output::{crash_cause_from_log, stack_traces_in_log};
 #[cfg(unix)]
-#[doc(hidden)]
 pub use process::{
     Build, CancelReason, Cancellation, Debuggers, Snapshot, StackRequest, Target, file_stamp,
     use_python_hook, write_python_hook,
@@ -52,7 +48,6 @@ pub use process::{
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
-#[doc(hidden)]
 pub use timer_scale::TimerScale;
 
 /// An event that a host reports to the event loop.
@@ -173,18 +168,15 @@ pub trait Host {
     fn resume(&mut self, node: usize) -> Result<()>;
 
     /// Returns whether the host has seen a node's current process change its data directory.
-    #[doc(hidden)]
     fn has_changed_files(&self, _node: usize) -> bool {
         false
     }
 
     /// Makes a node's current process halt at `point`, so that it can be killed there. `None` lets it continue. Hosts
     /// that cannot see changes to files ignore this call.
-    #[doc(hidden)]
     fn set_crash_point(&mut self, _node: usize, _point: Option<CrashPoint>) {}
 
     /// If a node has halted at its crash point, returns what it was about to do, such as `write to log`.
-    #[doc(hidden)]
     fn halted_before(&self, _node: usize) -> Option<String> {
         None
     }
@@ -197,25 +189,21 @@ pub trait Host {
 
     /// Returns whether the harness must choose when each node starts, because all would otherwise start at the same
     /// instant.
-    #[doc(hidden)]
     fn needs_start_times(&self) -> bool {
         !self.is_real_time()
     }
 
     /// Returns whether an error of this host means that it cannot run the nodes, rather than that they failed.
-    #[doc(hidden)]
     fn is_own_limit(&self, _error: &anyhow::Error) -> bool {
         false
     }
 
     /// Returns the build tool that shares its stdout with the nodes, if any.
-    #[doc(hidden)]
     fn build_tool(&self) -> Option<BuildTool> {
         None
     }
 
     /// Returns whether a node was started from a copy of its program, which lacks the files beside the original.
-    #[doc(hidden)]
     fn has_started_copy(&self) -> bool {
         false
     }
@@ -247,7 +235,6 @@ pub trait Host {
     }
 
     /// Returns the last exception that a node has logged since it started.
-    #[doc(hidden)]
     fn latest_exception(&self, _node: usize) -> Option<Exception> {
         None
     }
@@ -259,12 +246,10 @@ pub trait Host {
 
     /// Keeps the nodes as they are after a run, and leaves the machine to the checkers. Only
     /// [`dump_stacks`](Host::dump_stacks) may follow.
-    #[doc(hidden)]
     fn suspend(&mut self) {}
 
     /// Asks the runtimes of the nodes for their stacks, which may end the nodes. Returns the dumps in the order of
     /// `nodes`, without the nodes that are down. The dumps are not logged.
-    #[doc(hidden)]
     fn dump_stacks(&mut self, _nodes: &[usize]) -> Vec<(usize, Dump)> {
         Vec::new()
     }

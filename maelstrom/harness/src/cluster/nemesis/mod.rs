@@ -278,6 +278,7 @@ impl fmt::Display for Schedule {
 
 /// Injects the scheduled and manual faults of a run.
 #[derive(Default)]
+#[doc(hidden)]
 pub struct Nemesis {
     schedules: Vec<Schedule>,
     manual_faults: ManualFaults,

@@ -6,6 +6,7 @@ use std::time::Duration;
 /// A change that is made in a replay. Up to the change, the replay is identical to the original run. After the change,
 /// the nemesis still makes the same choices as in the original run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Intervention {
     /// Protects the message with this ID from all faults.
     Deliver(u64),

@@ -41,6 +41,7 @@ pub struct Event {
 
 /// Selects which events the journal keeps in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Recording {
     /// Only the first N events.
     First(usize),

@@ -37,6 +37,7 @@ pub type Body = Rc<str>;
 
 /// Serializes a body. The `type` field comes first, and `in_reply_to` and `msg_id` come last. Some parsers require
 /// `type` to come first, and this order is also easier to read.
+#[doc(hidden)]
 pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
@@ -156,6 +157,7 @@ fn deserialize_as_some<'de, D: Deserializer<'de>>(
 /// # Errors
 ///
 /// Returns an error that explains what is wrong with the line and what was expected.
+#[doc(hidden)]
 pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     let without_bom = line.strip_prefix('\u{feff}');
     let text = without_bom.unwrap_or(line).trim_start();

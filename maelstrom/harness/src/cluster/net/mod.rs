@@ -28,7 +28,7 @@ mod intervention;
 mod journal;
 mod latency;
 mod message;
-pub mod message_log;
+mod message_log;
 mod restart;
 
 #[cfg(test)]

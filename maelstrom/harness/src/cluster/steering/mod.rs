@@ -165,6 +165,7 @@ impl Command {
     ///
     /// Returns an error if the command names an unknown node or has an invalid argument. The error states what was
     /// expected.
+    #[doc(hidden)]
     pub fn validate(&self, nodes: &[String]) -> Result<(), String> {
         let require = |condition: bool, error: String| if condition { Ok(()) } else { Err(error) };
         let require_node = |name: &String| {

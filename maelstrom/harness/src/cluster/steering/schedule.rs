@@ -31,6 +31,7 @@ pub struct ScheduledCommand {
 
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
+    #[doc(hidden)]
     pub fn to_line(&self) -> String {
         // Keep microsecond precision. A user can issue commands from a web page, and those commands have microsecond
         // timestamps. With less precision, they would not replay exactly.
@@ -163,6 +164,7 @@ impl Schedule {
     /// # Errors
     ///
     /// Returns an error that names the first rate above `max`.
+    #[doc(hidden)]
     pub fn require_rates_up_to(self, max: f64) -> Result<Schedule, String> {
         for scheduled in &self.commands {
             if let Command::Traffic { rate } = scheduled.command

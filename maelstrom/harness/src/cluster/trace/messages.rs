@@ -46,7 +46,6 @@ pub struct MessageRow {
     /// The endpoint that wrote the message, as an index into the table's `endpoints`.
     pub src: usize,
     /// The sender that the message names. The metric msgs/op counts by this sender.
-    #[doc(hidden)]
     pub named_src: usize,
     /// The row of the request that this message relays.
     original: Option<usize>,
@@ -80,7 +79,6 @@ impl MessageRow {
     }
 
     /// Returns whether a node wrote the message under another's name.
-    #[doc(hidden)]
     pub fn is_relayed(&self) -> bool {
         self.src != self.named_src
     }
@@ -194,7 +192,6 @@ impl MessageTable {
     }
 
     /// Says in a clause why the table [lacks messages](MessageTable::is_truncated), if it does.
-    #[doc(hidden)]
     pub fn gap(&self) -> Option<String> {
         let truncation = "the log of messages is truncated, so later messages are missing";
         let truncation = self.is_truncated.then(|| truncation.to_owned());

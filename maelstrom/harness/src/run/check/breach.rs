@@ -8,6 +8,7 @@ use crate::run::warning::{Warning, WarningKind};
 /// for that reason. On Maelstrom, a node that is ignored or has stopped answering counts too.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Breach {
     /// The kind of warning that reported it.
     pub kind: WarningKind,

@@ -14,6 +14,7 @@ pub(crate) const TEXT_WIDTH: usize = LINE_WIDTH - INDENT.len();
 
 /// The messages, log lines and faults that concern the subject of a failure.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct Exchange {
     /// The line that names the subject.
     pub(crate) heading: String,

@@ -10,6 +10,7 @@ use crate::tools::text::counted;
 
 /// The operations that timed out before the first fault of a run.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct Timeouts {
     count: usize,
     operations: usize,

@@ -44,7 +44,6 @@ use storm::StormWatch;
 
 pub use outcome::Outcome;
 pub use plan::Plan;
-#[doc(hidden)]
 pub use progress::Progress;
 pub use recovery::{Failover, Outage, Recovery};
 pub use resume::RecordedPrefix;
@@ -64,7 +63,6 @@ pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outc
 }
 
 /// Like [`run`], and reports its [`Progress`].
-#[doc(hidden)]
 pub fn run_with_progress(
     plan: Plan,
     host: &mut dyn Host,

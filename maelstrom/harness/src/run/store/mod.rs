@@ -47,10 +47,8 @@ pub use failed_checkers::failed_checkers;
 pub use links::is_copied_link;
 pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
-#[doc(hidden)]
 pub use stacks::{STACKS_DIRECTORY, STACKS_FILE};
 pub use stream::LineStream;
-#[doc(hidden)]
 pub use upstream::INTERRUPTED_REASON;
 pub(crate) use upstream::IgnoredNode;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};

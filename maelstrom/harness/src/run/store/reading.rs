@@ -147,7 +147,6 @@ impl RunDirectory {
     }
 
     /// Returns what the recovery check saw, according to `results.json`.
-    #[doc(hidden)]
     pub fn recovery_observation(&self) -> RecoveryObservation {
         let mut results = self.results_json().unwrap_or_default();
         let observation = results
@@ -241,7 +240,6 @@ impl RunDirectory {
     }
 
     /// Returns the content of `results.edn`, or the reason why it cannot be read.
-    #[doc(hidden)]
     pub fn read_results_edn(&self) -> Result<Value> {
         Ok(edn::parse(&self.read("results.edn")?)?)
     }

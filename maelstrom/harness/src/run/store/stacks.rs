@@ -34,7 +34,6 @@ impl RunDirectory {
     /// # Errors
     ///
     /// Returns an error if a file cannot be written.
-    #[doc(hidden)]
     pub fn write_stacks(&self, stacks: &Stacks) -> Result<()> {
         let (nodes, dumps): (Vec<String>, Vec<&String>) = stacks
             .dumps()
@@ -62,7 +61,6 @@ impl RunDirectory {
     /// # Errors
     ///
     /// Returns an error that names the file if it exists but cannot be read.
-    #[doc(hidden)]
     pub fn stacks(&self) -> Result<Stacks> {
         self.read_optional(STACKS_FILE, |file| {
             let Versioned { version, content } = serde_json::from_reader(file).map_err(|error| json_error::in_file(error, "stacks"))?;

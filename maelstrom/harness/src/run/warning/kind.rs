@@ -6,7 +6,6 @@ use super::RecoveryStatus;
 
 /// What a kind of warning says about the program. The most serious weight sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub enum Weight {
     /// A contradiction, an exhausted budget, or a protocol violation after which Maelstrom ignores the node.
     Proof,

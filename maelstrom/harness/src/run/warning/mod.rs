@@ -10,9 +10,7 @@ use std::time::Duration;
 use crate::edn::Value;
 
 pub use kind::WarningKind;
-#[doc(hidden)]
 pub use kind::Weight;
-#[doc(hidden)]
 pub use recovery_status::RecoveryObservation;
 pub use recovery_status::RecoveryStatus;
 

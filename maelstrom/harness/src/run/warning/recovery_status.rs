@@ -29,7 +29,6 @@ impl RecoveryStatus {
 /// What the recovery check saw. `results.json` stores it as `recovery-check`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[doc(hidden)]
 pub enum RecoveryObservation {
     /// Every node showed the acknowledged values, and the cluster accepted new writes and showed those too.
     Worked,

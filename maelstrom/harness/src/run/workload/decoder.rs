@@ -17,6 +17,7 @@ const STANDARD_FORMS: [&dyn Workload; 5] = [&LinKv, &TxnListAppend, &Kafka, &GSe
 /// What explanations and reports know about the workload of a recorded run: its name, its data model, and the effects
 /// of its operations.
 #[derive(Clone, Copy)]
+#[doc(hidden)]
 pub struct Decoder<'a> {
     name: &'a str,
     data_model: Option<DataModel>,

@@ -10,6 +10,7 @@ use crate::run::check::findings::{Example, Findings, cite_without_process, to_ed
 use crate::run::check::{Contradiction, Figure, Finding, Verdict};
 
 /// The Markdown page that describes every anomaly.
+#[doc(hidden)]
 pub const ANOMALY_REFERENCE: &str =
     include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
 

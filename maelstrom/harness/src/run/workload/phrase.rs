@@ -6,7 +6,6 @@ use crate::history::{Kind, Operation};
 /// The part of a sentence about an operation that only its workload knows. An explanation adds the client, the node and
 /// the outcome.
 #[doc(hidden)]
-#[non_exhaustive]
 pub enum Phrase {
     /// The client sent the operation's value, as in "sent 8 to n1, and it was acknowledged".
     Sent,

@@ -48,6 +48,7 @@ impl Settings {
 
     /// Returns the default settings for `workload`, with an empty node list. They are meant for checking a history
     /// whose original settings are unknown.
+    #[doc(hidden)]
     pub fn with_unknown_nodes(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }
@@ -168,6 +169,7 @@ impl OptionSpec {
     }
 
     /// Returns whether the option is a flag, which takes no value.
+    #[doc(hidden)]
     pub fn is_flag(&self) -> bool {
         self.value_name.is_empty()
     }
@@ -177,6 +179,7 @@ impl OptionSpec {
     /// # Errors
     ///
     /// Returns an error if `value` is invalid. The error message describes the valid values.
+    #[doc(hidden)]
     pub fn accept(&self, value: &str) -> Result<(), String> {
         (self.validator)(value)?;
         match (self.limit, value.parse::<u64>()) {

@@ -18,6 +18,7 @@ const CONTEXT_BYTES: usize = 50;
 /// # Errors
 ///
 /// Returns an error if the logs differ and one of them is malformed.
+#[doc(hidden)]
 pub fn first_differing_message(original: &[u8], replay: &[u8]) -> Result<Option<String>> {
     if original == replay {
         return Ok(None);

@@ -15,6 +15,7 @@ pub fn story(run: &Run) -> Vec<String> {
 
 /// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
 /// on every call. Returns `None` if the run cannot be replayed, or if there is no anomaly to explain.
+#[doc(hidden)]
 pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     // A `Reduction` selects which operations and faults to keep. The default keeps all of them. `closure::replay` calls
     // `simulate` and intercepts the resulting run, so the return value of `simulate` is not needed.

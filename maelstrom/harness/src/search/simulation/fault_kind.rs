@@ -60,6 +60,7 @@ impl FaultKind {
     ];
 
     /// Returns the name of this kind in the `--nemesis` option, such as `one-way`.
+    #[doc(hidden)]
     pub fn option_name(self) -> &'static str {
         match self {
             FaultKind::OneWay => "one-way",
@@ -71,6 +72,7 @@ impl FaultKind {
 
     /// Returns whether this is one of the network faults that the [adversary](super::Swarm::adversary) injects. The
     /// adversary is a nemesis that makes targeted attacks.
+    #[doc(hidden)]
     pub fn is_made_by_adversary(self) -> bool {
         matches!(
             self,

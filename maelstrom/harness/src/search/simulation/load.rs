@@ -32,6 +32,7 @@ impl Load {
     }
 
     /// Like [`Load::of`], but for a type-erased workload.
+    #[doc(hidden)]
     pub fn of_any(workload: AnyWorkload) -> Load {
         let settings = Settings {
             rate: 10.0,

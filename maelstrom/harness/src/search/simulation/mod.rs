@@ -399,6 +399,7 @@ impl<L> Builder<L> {
     ///
     /// Returns an error if the settings do not meet the workload's requirements. The error describes those
     /// requirements.
+    #[doc(hidden)]
     pub fn validate(&self, load: &Load) -> Result<()> {
         // The requirements apply only if the workload generates the operations. Scripted clients run a fixed list
         // instead.

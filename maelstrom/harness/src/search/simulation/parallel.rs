@@ -9,6 +9,7 @@ use std::thread;
 ///
 /// Jobs start in order, and every started job runs to completion. The earliest job that returns `Some` is therefore
 /// never skipped, so the result does not depend on thread scheduling.
+#[doc(hidden)]
 pub fn find_on_all_cores<T, R: Send>(
     jobs: impl Iterator<Item = T> + Send,
     work: impl Fn(T) -> Option<R> + Sync,

@@ -29,6 +29,7 @@ const MAX_DECISION_INDEX: u64 = 10_000_000;
 
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct Reduction {
     /// The zero-based index of the run to reduce. A test may execute several runs, and the reduction affects only this
     /// one.

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 /// Every anomaly of the smaller run must also occur in the original. If the original has anomalies, the smaller run
 /// must have at least one. If any faults were blamed for the original failure, only those kinds of faults may be blamed
 /// for the smaller run's failure.
+#[doc(hidden)]
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],

@@ -86,6 +86,7 @@ fn run_scenario(count: u64, scenario: &(dyn Fn(Seed) + Sync)) -> Totals {
 /// # Panics
 ///
 /// Panics if a variable is malformed.
+#[doc(hidden)]
 pub fn select_seeds(name: &str, count: u64) -> Vec<u64> {
     if let Some(seed) = number_from_env("EDDY_SEED") {
         return vec![seed];

@@ -17,6 +17,7 @@ use serde_json::Value as Json;
 
 /// One of several equally sized subsets of the seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct Shard {
     /// The number of this shard, from 1 to `count`.
     number: u64,
@@ -82,6 +83,7 @@ impl Shard {
 /// The result of running one shard of a scenario. Each result is written as one line of JSON, and `scripts/merge-seeds`
 /// combines the lines from all machines.
 #[derive(Debug, Serialize)]
+#[doc(hidden)]
 pub struct ShardResult {
     /// The name of the scenario, which is the same on all machines.
     pub scenario: String,

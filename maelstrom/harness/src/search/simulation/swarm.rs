@@ -84,6 +84,7 @@ impl Swarm {
     }
 
     /// Like [`Swarm::of`], but for a type-erased workload.
+    #[doc(hidden)]
     pub fn of_any(workload: AnyWorkload) -> Swarm {
         Swarm {
             load: Load::of_any(workload)

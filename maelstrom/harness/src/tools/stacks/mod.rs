@@ -1,6 +1,6 @@
 //! Turns the stack dumps of node programs into a few lines that say where the nodes wait.
 //!
-//! A host gets a [`Dump`] from each node's [`Runtime`]. That runtime's parser, one small module, extracts the stacks
+//! A host gets a [`Dump`] from each node's language runtime. That runtime's parser, one small module, extracts the stacks
 //! that pass through the user's code. [`Stacks`] groups and ranks them. Nothing here knows about runs or processes.
 
 mod exception;

@@ -173,7 +173,6 @@ impl Stacks {
     }
 
     /// Returns whether a thread waits for a lock.
-    #[doc(hidden)]
     pub fn has_lock_wait(&self) -> bool {
         let mut groups = self.nodes.iter().flat_map(|node| &node.groups);
         groups.any(|group| group.stack.state == State::WaitsForLock)

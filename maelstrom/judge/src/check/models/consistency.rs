@@ -9,6 +9,7 @@ use super::{Checker, NamedModel, Options};
 use eddy_checkers::check::txn::model_names;
 
 /// Returns every name that [`Options::consistency`] accepts.
+#[doc(hidden)]
 pub fn consistency_names() -> Vec<&'static str> {
     let mut names = model_names();
     names.push("eventual");

@@ -60,7 +60,7 @@ fn run_checker_threads(
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Vec<(usize, KeyAnalysis)> {
-    let thread_count = if objects.transcript.len() < PARALLEL_MIN_ENTRIES {
+    let thread_count = if objects.transcript.entry_count() < PARALLEL_MIN_ENTRIES {
         1
     } else {
         thread::available_parallelism().map_or(1, usize::from)

@@ -29,6 +29,7 @@ const INITIAL_STEPS_PER_ENTRY: usize = 200;
 const EXTRA_STEPS: usize = 100_000_000;
 
 /// If the search stops before it finds an anomaly or a valid order, the verdict is `valid`, with this caveat.
+#[doc(hidden)]
 pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
 
 pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {

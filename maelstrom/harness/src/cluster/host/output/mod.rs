@@ -37,7 +37,6 @@ pub struct Outputs {
     /// Whether the nodes' stderr is copied to this process's stderr.
     pub echoes_stderr: bool,
     /// Whether lines may wait for `flush_logs` before they reach the log files.
-    #[doc(hidden)]
     pub buffers_logs: bool,
     /// The total size of all unfinished lines, that is, lines whose line break has not arrived yet.
     unfinished_bytes: usize,
@@ -172,7 +171,6 @@ impl Outputs {
     }
 
     /// Writes all buffered lines to the log files.
-    #[doc(hidden)]
     pub fn flush_logs(&mut self) {
         for output in &mut self.nodes {
             output.log.flush();
@@ -207,7 +205,6 @@ impl Outputs {
     }
 
     /// Implements [`Host::latest_exception`](super::Host::latest_exception).
-    #[doc(hidden)]
     pub fn latest_exception(&self, node: usize) -> Option<Exception> {
         self.nodes[node].log.trace_detector.latest_exception()
     }

@@ -118,6 +118,7 @@ impl MoveId {
 
 /// Tracks which moves are allowed in a run, and which moves have been made.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct Moves {
     /// The IDs of the moves that shrinking has not removed.
     kept: Kept,

@@ -99,6 +99,7 @@ impl io::Write for MemoryLog {
 }
 
 /// A buffered writer for the message log of a run.
+#[doc(hidden)]
 pub struct MessageLog {
     out: Box<dyn io::Write>,
     buffer: Vec<u8>,

@@ -107,7 +107,6 @@ impl Record {
 /// The evidence that supports an explanation. Most variants come from a *replay*, which simulates the run again with
 /// some faults removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Evidence {
     /// The recorded messages and faults show the cause.
     Records,

@@ -192,6 +192,7 @@ fn join_lines(parts: impl IntoIterator<Item = Option<String>>) -> Option<String>
 impl Results {
     /// Adds a results map that was computed elsewhere. `key` is a name such as `perf` or `timeline`, and any earlier
     /// map with that key is replaced. The map's `:valid?` entry counts toward the verdict.
+    #[doc(hidden)]
     pub fn attach(&mut self, key: &str, results: Value) {
         self.attached.retain(|(name, _)| name != key);
         self.attached.push((key.to_owned(), results));
@@ -209,6 +210,7 @@ impl Results {
 
     /// Records that the run was interrupted at time `at`. The verdict is then `invalid` if a checker [proves an
     /// anomaly](Analysis::proves_anomaly) from the partial history, and `unknown` otherwise.
+    #[doc(hidden)]
     pub fn interrupt(&mut self, at: Duration) {
         self.interrupted_at = Some(at);
         // The writes may still have been in flight.
@@ -429,6 +431,7 @@ impl Results {
 
     /// Returns the results map that was attached under `key`. For example, the key `net` gives the network's
     /// statistics.
+    #[doc(hidden)]
     pub fn attached(&self, key: &str) -> Option<&Value> {
         let entry = self.attached.iter().find(|(name, _)| name == key);
         entry.map(|(_, results)| results)

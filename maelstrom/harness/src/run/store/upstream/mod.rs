@@ -24,7 +24,6 @@ pub(super) use failure::exceptions;
 pub(crate) use ignored::IgnoredNode;
 
 /// The reason why a Maelstrom run counts as aborted if the user has interrupted it.
-#[doc(hidden)]
 pub const INTERRUPTED_REASON: &str = "The run was interrupted.";
 
 /// The thread that logs this line runs if Maelstrom gets SIGINT or SIGTERM during a test.
@@ -123,7 +122,6 @@ impl RunDirectory {
 
     /// Returns whether the directory has files that only Maelstrom writes. Unlike
     /// [`is_maelstrom_run`](RunDirectory::is_maelstrom_run), this is false for a directory with just a history.
-    #[doc(hidden)]
     pub fn has_maelstrom_files(&self) -> bool {
         let has = |name| self.file(name).exists();
         // Eddy writes its results in both formats.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-/// A network topology; see [`Topology::neighbors`].
+/// A network topology, which determines each node's neighbors in the `topology` message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Topology {
     /// A chain.

@@ -37,6 +37,7 @@ const DEFAULT_BUDGET: u64 = 60;
 /// # Errors
 ///
 /// Returns an error if the variable is not a number.
+#[doc(hidden)]
 pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::env::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
