@@ -47,13 +47,6 @@ use std::time::Duration;
 
 pub use error::{Error, Unavailable};
 
-/// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
-///
-/// No real file looks newer than this date. Guests see all later timestamps within the hour before it, in their true
-/// order. The date is recent, because many ID generators count time from a recent custom epoch and need a clock that is
-/// past that epoch.
-const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
-
 /// The maximum CPU time that a thread may use between two ptrace stops. A thread that uses more is assumed to be stuck
 /// in a busy loop. Normal work uses far less, even if the guest is a script that runs a compiler. The limit applies to
 /// CPU time rather than real time, so the load on the machine does not affect it.

@@ -39,13 +39,13 @@ mod stubs {
     use std::io;
     use std::path::Path;
 
-    fn lock(_: &File) {}
+    pub(crate) fn lock(_: &File) {}
 
     pub(crate) fn is_locked(_: &File) -> bool {
         false
     }
 
-    fn link(_: &Path, _: &Path) -> io::Result<()> {
+    pub(crate) fn link(_: &Path, _: &Path) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 }

@@ -40,6 +40,10 @@ const DUMP_BYTES_MAX: usize = 2 << 20;
 
 /// A runtime that can list its threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(
+    not(unix),
+    expect(dead_code, reason = "only processes have other runtimes")
+)]
 pub(crate) enum Runtime {
     /// Go, which prints its goroutines on `SIGQUIT`.
     Go,
@@ -174,6 +178,7 @@ impl Dump {
     }
 
     /// Returns whether the node has printed at least the start of a dump.
+    #[cfg(unix)]
     pub(crate) fn has_begun(&self) -> bool {
         self.has_begun
     }

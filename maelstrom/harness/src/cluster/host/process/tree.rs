@@ -57,7 +57,7 @@ mod system {
     /// Further children of one process are not listed.
     const CHILDREN_MAX: usize = 256;
 
-    fn children(parent: Pid) -> Vec<Pid> {
+    pub(super) fn children(parent: Pid) -> Vec<Pid> {
         let mut pids: [libc::pid_t; CHILDREN_MAX] = [0; CHILDREN_MAX];
         let size = size_of_val(&pids) as libc::c_int;
         // SAFETY: the pointer refers to `size` bytes, and the call writes no more than that.
@@ -73,7 +73,7 @@ mod system {
     }
 
     /// Returns the path of the program that a process runs.
-    fn executable(pid: Pid) -> Option<PathBuf> {
+    pub(crate) fn executable(pid: Pid) -> Option<PathBuf> {
         let mut path = [0_u8; libc::PROC_PIDPATHINFO_MAXSIZE as usize];
         let size = path.len() as u32;
         // SAFETY: the pointer refers to `size` bytes, and the call writes no more than that.
