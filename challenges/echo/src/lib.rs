@@ -4,7 +4,7 @@
 //! `hardened/`, and parses its requests faster. [`Strategy`] creates a node of any of them.
 
 mod hardened;
-#[allow(unreachable_pub, reason = "each step is also a complete program")]
+#[allow(unreachable_pub, reason = "a step is also the starter's library")]
 mod programs;
 #[allow(dead_code, unreachable_pub, reason = "it is also a complete program")]
 mod simple;

@@ -11,7 +11,7 @@
 //! ```
 
 #[path = "../src/programs/step3_compare_and_set.rs"]
-#[allow(unreachable_pub, reason = "each step is also a complete program")]
+#[allow(unreachable_pub, reason = "a step is also the starter's library")]
 mod step3;
 
 use std::collections::BTreeMap;

@@ -1,5 +1,7 @@
 //! Performs one run of a node program, given its test and its seed. This includes the run's log and summary, its files
 //! in the store, and the replays that check, explain and shrink it. The scheduler decides which runs there are.
+//!
+//! A run starts in `result`, passes through `perform` if it is stored, and reaches the harness in `execute`.
 
 pub(crate) mod as_maelstrom;
 mod changed_program;

@@ -6,8 +6,8 @@
 //! 2. The [`Hub`] adds it to its logs, and passes it on in that round ([`rounds`]).
 //! 3. The other leaves add it to their logs.
 //!
-//! The hub is always the same node, and nothing here is ever sent twice. Each [`Link`] only notices when something has
-//! gone wrong.
+//! `Replica::new` chooses the hub, which never changes, and nothing here is ever sent twice. Each [`Link`] only notices
+//! when something has gone wrong.
 
 mod link;
 mod rounds;

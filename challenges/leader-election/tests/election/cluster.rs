@@ -2,7 +2,7 @@
 
 // `Strategy::node` hides a node's type, but `ObservedNode` has to look at its replies.
 #[path = "../../src/programs/mod.rs"]
-#[allow(unreachable_pub, reason = "each step is also a complete program")]
+#[allow(unreachable_pub, reason = "a step is also the starter's library")]
 mod programs;
 
 use std::cell::Cell;
