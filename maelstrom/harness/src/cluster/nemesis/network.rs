@@ -42,7 +42,7 @@ impl Delays {
 
 impl LatencySpike {
     /// Creates a fault that multiplies all latencies by `factor`.
-    pub(super) fn times(factor: u32) -> LatencySpike {
+    pub fn times(factor: u32) -> LatencySpike {
         LatencySpike(AllLinksFault::new(LinkFault::LatencyFactor(factor)))
     }
 }

@@ -1,6 +1,6 @@
 //! Snapshot tests for Eddy's diagnoses of mutants. A *mutant* is a node program with one deliberate flaw. A *diagnosis*
 //! explains how an anomaly came about, and its *headline* is a one-line summary. For each mutant, a file in
-//! `headlines/` states the flaw and then the headline.
+//! this folder states the flaw and then the headline.
 //!
 //! After changing how Eddy diagnoses anomalies, run these tests with `UPDATE_EXPECT=1`. Then check that each changed
 //! headline still fits its mutant's flaw. A headline may omit the cause, but it must not state a wrong cause.
@@ -28,7 +28,7 @@ fn assert_headlines_match(suite: &MutantSuite) {
         }
         text.push('\n');
     }
-    expect_file![format!("headlines/{}.txt", suite.workload.name())].assert_eq(&text);
+    expect_file![format!("{}.txt", suite.workload.name())].assert_eq(&text);
 }
 
 /// Declares one test per workload. Each argument names the module that holds the mutants for a workload.
