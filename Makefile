@@ -109,12 +109,14 @@ check-%: ## Checks format, lints and tests of one package, such as broadcast or 
 	$(RUN_TESTS) -p $* -- --include-ignored --skip _on_demand
 
 .PHONY: examples
+# These tests are short, so optimizing Eddy for them would cost more time than it saves.
+EXAMPLE_TESTS = CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_PROFILE_DEV_DEBUG=0 $(CARGO) test --target-dir $(call built)/examples
 examples: ## Runs the tests of examples/ and of the Rust starter, which are projects of their own
-	$(CARGO) test --manifest-path examples/bank/Cargo.toml --target-dir $(call built)/examples --locked
+	$(EXAMPLE_TESTS) --manifest-path examples/bank/Cargo.toml --locked
 	$(BUILD_TESTED_PROGRAMS)
 	place=$$(mktemp -d) && trap 'rm -rf "$$place"' EXIT && \
 		$(call built,debug)/eddy new --lang rust --glomers "$$PWD" "$$place/my-node" >/dev/null && \
-		$(CARGO) test --manifest-path "$$place/my-node/Cargo.toml" --target-dir $(call built)/examples
+		$(EXAMPLE_TESTS) --manifest-path "$$place/my-node/Cargo.toml"
 
 .PHONY: lint
 lint: ## Checks format and lints

@@ -4,7 +4,7 @@
 
 use serde_json::Value as Json;
 
-use super::record::Message;
+use super::record::{Message, writes};
 use super::rules::{Rule, Sentence, holds};
 use super::{items, search};
 
@@ -191,15 +191,4 @@ impl<'a> Sentence<'a> {
                 .dropped()
                 .any(|message| holds(&message.content(), &(-error).to_string()))
     }
-}
-
-/// Returns the key and the value of each write that a client requests.
-pub(crate) fn writes(request: &Message) -> Vec<[&Json; 2]> {
-    let body = &request.body;
-    let steps = items(&body["txn"]).iter().filter(|step| step[0] != "r");
-    ["value", "to", "msg", "element", "message"]
-        .into_iter()
-        .filter_map(|field| Some([&body["key"], body.get(field)?]))
-        .chain(steps.map(|step| [&step[1], &step[2]]))
-        .collect()
 }

@@ -207,3 +207,14 @@ impl Message {
         fields.into()
     }
 }
+
+/// Returns the key and the value of each write that a client requests.
+pub(crate) fn writes(request: &Message) -> Vec<[&Json; 2]> {
+    let body = &request.body;
+    let steps = items(&body["txn"]).iter().filter(|step| step[0] != "r");
+    ["value", "to", "msg", "element", "message"]
+        .into_iter()
+        .filter_map(|field| Some([&body["key"], body.get(field)?]))
+        .chain(steps.map(|step| [&step[1], &step[2]]))
+        .collect()
+}

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::items;
-use super::link_rules::writes;
-use super::record::{Message, Record};
+use super::record::{Message, Record, writes};
 
 /// Decides whether a sentence is true, given the words that the pattern's wildcards matched.
 pub type Rule = fn(&Sentence<'_>, &[&str]) -> bool;

@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::files::ProgramText;
-
 /// Runtime libraries name these variables, and they differ between shells without tuning a node.
 #[rustfmt::skip]
 const SHELL_VARIABLES: &[&str] = &[
@@ -12,12 +10,12 @@ const SHELL_VARIABLES: &[&str] = &[
     "RUST_BACKTRACE", "SHELL", "SHLVL", "TERM", "TMPDIR", "USER",
 ];
 
-/// Returns a word `NAME=HASH` for each variable that is set and occurs in `text`. Stores get shared and a value may be a
-/// secret, so the hash has only 16 bits.
-pub(super) fn variable_stamps(text: &ProgramText) -> BTreeSet<String> {
+/// Returns a word `NAME=HASH` for each variable that is set and that the program mentions. Stores get shared and a
+/// value may be a secret, so the hash has only 16 bits.
+pub(super) fn variable_stamps(is_mentioned: impl Fn(&str) -> bool) -> BTreeSet<String> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value)))
-        .filter(|(name, _)| !SHELL_VARIABLES.contains(&&**name) && text.mentions(name))
+        .filter(|(name, _)| !SHELL_VARIABLES.contains(&&**name) && is_mentioned(name))
         .map(|(name, value)| {
             let mut hasher = DefaultHasher::new();
             value.hash(&mut hasher);

@@ -89,12 +89,13 @@ impl Files {
             .guessed
             .iter()
             .filter(|file| !command_paths.contains(file) && !files.is_compiled(file));
+        let text = files.text(arguments);
         let stamps: Vec<String> = command_paths
             .iter()
             .chain(other_code)
             .chain(&settings)
             .filter_map(|path| file_stamp(path))
-            .chain(variable_stamps(&files.text(arguments)))
+            .chain(variable_stamps(|name| text.mentions(name)))
             .collect();
         files.stamp = stamps.join(" ");
         files

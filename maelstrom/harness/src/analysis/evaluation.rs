@@ -66,7 +66,7 @@ pub fn add_observations(
     }
 }
 
-/// Returns whether [`RunTrace::explain`] may have something to say about a run.
+/// Returns whether a run may have a failure or a warning to explain.
 pub fn needs_explanation(outcome: &Outcome, results: &Results) -> bool {
     outcome.recovery_record.stall.is_some() || has_problem(results, &outcome.warnings)
 }

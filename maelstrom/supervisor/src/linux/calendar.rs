@@ -10,15 +10,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use super::WALL_CLOCK_ORIGIN;
 use super::kernel::tracee::Tracee;
 use super::mounts::Inode;
-
-/// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
-///
-/// No real file looks newer than this date. Guests see all later timestamps within the hour before it, in their true
-/// order. The date is recent, because many ID generators count time from a recent custom epoch and need a clock that is
-/// past that epoch.
-pub(super) const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
 /// The length of the window. In a longer one, new files would look old, and tools would refresh or delete them. A
 /// shorter one would round more timestamps to the same value, and leave less room for a clock that is skewed backward.

@@ -43,6 +43,13 @@ use mounts::Mounts;
 use preempt::points::SyncPointCache;
 use watchdog::Watchdog;
 
+/// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
+///
+/// No real file looks newer than this date. Guests see all later timestamps within the hour before it, in their true
+/// order. The date is recent, because many ID generators count time from a recent custom epoch and need a clock that is
+/// past that epoch.
+const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
+
 /// The state that a supervisor shares with its guests. Each guest refers to this state through an `Rc`, so a guest is
 /// not `Send`. This is deliberate: ptrace lets only the tracing thread control a guest.
 struct SharedState {

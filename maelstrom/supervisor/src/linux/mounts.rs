@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use rustix::fs::Stat;
 
-use super::calendar::WALL_CLOCK_ORIGIN;
+use super::WALL_CLOCK_ORIGIN;
 
 const TMP: &str = "/tmp";
 
