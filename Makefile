@@ -88,7 +88,7 @@ ci: lint ## Checks format and lints, and runs the ignored tests, which are slow 
 verify: ## Runs every check of a release, with all seeds; with NO_SKIPS=1 a missing tool is a failure
 	@CARGO="$(CARGO)" scripts/verify
 
-CORE_CHALLENGES := $(addprefix --package=,echo unique-ids broadcast g-counter kafka challenge-cli dissemination)
+CORE_CHALLENGES := $(addprefix --package=,echo unique-ids broadcast g-counter kafka challenge-cli dissemination storage)
 RUNTIME := --package=glomers
 # These tests of tests/project only read files. Several others build the `eddy` program.
 LESSON_TESTS := claims:: layout:: links:: lesson_commands:: lesson_exercises:: lesson_rules:: lesson_steps::

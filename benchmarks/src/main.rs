@@ -67,7 +67,7 @@ struct Options {
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 10, 100, 1_000])]
     clients: Vec<usize>,
 
-    /// Programs for the `saturate` part (`lin-kv`, `kafka`) or the `swarm` part (`flaws`, `solutions`) [default: all]
+    /// Programs for the `saturate` part (`lin-kv`, `kafka`, `pn-counter`) or the `swarm` part (`flaws`, `solutions`) [default: all]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     programs: Vec<String>,
 
@@ -103,7 +103,7 @@ enum Part {
     Analyze,
     /// Speed of Eddy's checkers, compared with other checkers
     Check,
-    /// lin-kv and kafka on real processes with 1 to 1,000 clients
+    /// lin-kv, kafka and pn-counter on real processes with 1 to 1,000 clients
     Saturate,
     /// `eddy test --simulate` on Go and Python nodes, compared with the same tests in real time
     Simulate,

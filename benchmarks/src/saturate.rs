@@ -1,4 +1,4 @@
-//! Saturates the lin-kv and kafka programs with requests, and measures throughput, latency, CPU usage and disk
+//! Saturates the lin-kv, kafka and pn-counter programs with requests, and measures throughput, latency, CPU usage and disk
 //! utilization. The nodes run as real processes.
 
 use std::fs;
@@ -12,7 +12,9 @@ use eddy::generator::{AnyThread, Invocation, Stagger};
 use eddy::history::History;
 use eddy::internal::{self, Cancellation, NoopObserver, Outcome, Plan, ProcessHost};
 use eddy::seed::{ChaCha8Rng, Seed};
-use eddy::workload::{AnyWorkload, Client, Kafka, LinKv, Phases, Rules, Settings, Workload};
+use eddy::workload::{
+    AnyWorkload, Client, Kafka, LinKv, Phases, PnCounter, Rules, Settings, Workload,
+};
 use rand::RngExt;
 
 use crate::metrics::{cpu_time, median};
@@ -27,7 +29,7 @@ const SATURATING_RATE: f64 = 1e6;
 /// The number of keys that the lin-kv clients use.
 const KEYS: u64 = 100;
 
-/// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints one table per program. A table
+/// Measures the named programs, or all of them if `names` is empty, and prints one table per program. A table
 /// has one row per entry of `client_counts`, and each row shows the medians of `run_count` runs.
 ///
 /// Clients run in a closed loop: each client waits for a response before sending its next request.
@@ -36,9 +38,15 @@ const KEYS: u64 = 100;
 ///
 /// Returns an error if a name is unknown, a program is missing, or a run fails.
 pub(crate) fn measure(names: &[String], client_counts: &[usize], run_count: u32) -> Result<()> {
-    let programs: [(&str, usize, AnyWorkload); 2] = [
+    let programs: [(&str, usize, AnyWorkload); 3] = [
         ("lin-kv", 5, Arc::new(MainPhaseOnly(Arc::new(LinKv)))),
         ("kafka", 3, Arc::new(MainPhaseOnly(Arc::new(Kafka)))),
+        // This stands for all solutions that use `dissemination`. The reads of a set would grow with every write.
+        (
+            "pn-counter",
+            3,
+            Arc::new(MainPhaseOnly(Arc::new(PnCounter))),
+        ),
     ];
     for name in names {
         ensure!(

@@ -4,7 +4,7 @@
 
 use std::io::{self, Write, stdout};
 
-use broadcast::{Broadcast, Strategy, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::check::Verdict;
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
@@ -13,6 +13,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::{Context, IntoNode};
+use storage::Storage;
 
 /// The number of seeds per measurement. The tables show the worst value over all seeds.
 const SEED_COUNT: u64 = 5;
@@ -45,12 +46,12 @@ fn main() -> io::Result<()> {
     ];
     for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
+            strategy.node(cx, Storage::volatile(), Windows::balanced())
         });
         add_row(name, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) = measure_with_and_without_partitions(|cx: &Context| {
-        Strategy::Simple.node(cx, Windows::balanced())
+        Strategy::Simple.node(cx, Storage::volatile(), Windows::balanced())
     });
     add_row("simple", fault_free, partitioned)?;
     // `Windows` limits how long a node may delay values in order to batch them.
@@ -60,8 +61,9 @@ fn main() -> io::Result<()> {
         ("swift", Windows::swift()),
     ];
     for (name, windows) in batching_presets {
-        let (fault_free, partitioned) =
-            measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
+        let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
+            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+        });
         add_row(name, fault_free, partitioned)?;
     }
 
@@ -73,7 +75,8 @@ fn main() -> io::Result<()> {
     let varied_latencies = latencies.chain([exponential]).map(|latency| (25, latency));
     let varied_sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
     for (node_count, latency) in varied_latencies.chain(varied_sizes) {
-        let balanced = |cx: &Context| Broadcast::new(cx, Windows::balanced());
+        let balanced =
+            |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced());
         let metrics = measure(balanced, node_count, latency, false);
         writeln!(
             out,

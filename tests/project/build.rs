@@ -129,7 +129,7 @@ fn check_core_builds_neither_the_book_nor_another_challenge() {
         .filter_map(|package| package.split(' ').next())
         .collect();
     let challenges = ["echo", "unique-ids", "broadcast", "g-counter", "kafka"];
-    let libraries = ["glomers", "challenge-cli", "dissemination"];
+    let libraries = ["glomers", "challenge-cli", "dissemination", "storage"];
     let for_tests = [
         "eddy-checkers",
         "eddy-harness",

@@ -11,7 +11,8 @@ use clap::ValueEnum;
 use eddy_harness::simulation::ms;
 use eddy_harness::workload::{self, Source, Workload};
 use glomers::{AnyNode, Context, IntoNode, Result};
-use raft::{Disks, MemoryDisk, Options, StartMode};
+use raft::Options;
+use storage::{Disks, Storage};
 
 use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 
@@ -60,9 +61,13 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps_from_enum(FIVE_NODES, |step: broadcast::Strategy, cx| {
-                Ok(step.node(cx, broadcast::Windows::balanced()))
-            }),
+            steps_with_disks(
+                FIVE_NODES,
+                Duration::ZERO,
+                |step: broadcast::Strategy, cx, disks| {
+                    step.node(cx, disks.into(), broadcast::Windows::balanced())
+                },
+            ),
         ),
         challenge(
             "g-counter",
@@ -74,31 +79,45 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "kafka",
             workload::Kafka,
-            steps_from_enum(THREE_NODES, |step: kafka::Strategy, cx| {
-                step.node(cx, kafka::Settings::default())
-            }),
+            steps_with_disks(
+                THREE_NODES,
+                Duration::ZERO,
+                |step: kafka::Strategy, cx, disks| {
+                    step.node(cx, disks.into(), kafka::Settings::default())
+                },
+            ),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps_from_enum(THREE_NODES, |step: txn_rw_register::Strategy, cx| {
-                Ok(step.node(cx, txn_rw_register::ROUND))
-            }),
+            steps_with_disks(
+                THREE_NODES,
+                Duration::ZERO,
+                |step: txn_rw_register::Strategy, cx, disks| {
+                    step.node(cx, disks.into(), txn_rw_register::ROUND)
+                },
+            ),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(
             "g-set",
             workload::GSet,
-            steps_from_enum(FIVE_NODES, |step: g_set::Strategy, cx| {
-                Ok(step.node(cx, g_set::ROUND))
-            }),
+            steps_with_disks(
+                FIVE_NODES,
+                Duration::ZERO,
+                |step: g_set::Strategy, cx, disks| step.node(cx, disks.into(), g_set::ROUND),
+            ),
         ),
         challenge(
             "pn-counter",
             workload::PnCounter,
-            steps_from_enum(FIVE_NODES, |step: pn_counter::Strategy, cx| {
-                Ok(step.node(cx, pn_counter::ROUND))
-            }),
+            steps_with_disks(
+                FIVE_NODES,
+                Duration::ZERO,
+                |step: pn_counter::Strategy, cx, disks| {
+                    step.node(cx, disks.into(), pn_counter::ROUND)
+                },
+            ),
         ),
         challenge("lin-kv", workload::LinKv, lin_kv_steps()),
         challenge("raft", workload::LinKv, vec![raft_step()]),
@@ -151,32 +170,27 @@ fn step_with_disks(
     name: &str,
     summary: &str,
     setting: Setting,
-    make_node: impl Fn(&Context, MemoryDisk) -> Result<AnyNode> + 'static,
+    sync_time: Duration,
+    make_node: impl Fn(&Context, &Disks) -> Result<AnyNode> + 'static,
 ) -> Step {
     let make_node = Rc::new(make_node);
     Step::with_node_factory(name, summary, setting, move || -> MakeNode {
         let make_node = Rc::clone(&make_node);
-        let disks = Disks::new(SYNC_TIME);
-        Rc::new(move |cx| make_node(cx, open_disk(&disks, cx)))
+        let disks = Disks::new(sync_time);
+        Rc::new(move |cx| make_node(cx, &disks))
     })
-}
-
-/// Opens a node's disk, with the start mode of a program that gets no options.
-fn open_disk(disks: &Disks, cx: &Context) -> MemoryDisk {
-    disks
-        .open(cx.id(), &mut cx.rng())
-        .with_start_mode(StartMode::Optimistic)
 }
 
 /// Creates a step for each variant of the enum `S`. Each node has a disk that survives restarts.
 fn steps_with_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
-    make_node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
+    sync_time: Duration,
+    make_node: impl Fn(S, &Context, &Disks) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
     let variants = super::variants::<S>();
     let steps = variants.map(|(strategy, name, summary)| {
-        step_with_disks(&name, &summary, setting, move |cx, disk| {
-            make_node(strategy, cx, disk)
+        step_with_disks(&name, &summary, setting, sync_time, move |cx, disks| {
+            make_node(strategy, cx, disks)
         })
         .with_aliases_of(strategy)
     });
@@ -191,10 +205,11 @@ fn raft_step() -> Step {
             nodes: 5,
             ..THREE_NODES
         },
-        |cx, disk| {
+        SYNC_TIME,
+        |cx, disks| {
             any_node(lin_kv::LinKv::new(
                 cx,
-                disk,
+                disks.for_node(cx),
                 Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT),
             ))
         },
@@ -204,9 +219,9 @@ fn raft_step() -> Step {
 fn lin_kv_steps() -> Vec<Step> {
     use lin_kv::{REQUEST_TIMEOUT, Strategy, Watched};
 
-    let mut steps = steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
+    let mut steps = steps_with_disks(THREE_NODES, SYNC_TIME, |step: Strategy, cx, disks| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-        step.node(cx, || Ok(disk), options)
+        step.node(cx, disks.for_node(cx).into(), options)
     });
     // `no-term-check` is a copy of the step `simple` with one deliberate bug: it commits a log entry without checking
     // the entry's term. Both steps must get the same random numbers, so that they behave identically until the bug
@@ -216,7 +231,11 @@ fn lin_kv_steps() -> Vec<Step> {
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE_NODES,
-        |cx, _disk| any_node(Watched::without_term_check(cx)),
+        SYNC_TIME,
+        |cx, disks| {
+            disks.for_node(cx);
+            any_node(Watched::without_term_check(cx))
+        },
     );
     // Keep the full solution as the last step.
     steps.insert(steps.len() - 1, flawed_step);
@@ -226,9 +245,9 @@ fn lin_kv_steps() -> Vec<Step> {
 fn list_append_steps() -> Vec<Step> {
     use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-    steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
+    steps_with_disks(THREE_NODES, SYNC_TIME, |step: Strategy, cx, disks| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-        step.node(cx, || Ok(disk), options)
+        step.node(cx, disks.for_node(cx).into(), options)
     })
 }
 
@@ -239,9 +258,9 @@ fn leader_election_steps() -> Vec<Step> {
         nodes: 5,
         ..THREE_NODES
     };
-    steps_with_disks(setting, |step: Strategy, cx, disk| {
+    steps_with_disks(setting, SYNC_TIME, |step: Strategy, cx, disks| {
         let clock = Clock::at_rate(1.0);
-        step.node(cx, || Ok(disk), Timing::default(), clock)
+        step.node(cx, disks.for_node(cx).into(), Timing::default(), clock)
     })
 }
 
@@ -258,8 +277,13 @@ fn orders_steps() -> Vec<Step> {
             let disks = Disks::new(SYNC_TIME);
             let files = MemoryFiles::new(SYNC_TIME);
             Rc::new(move |cx| {
-                let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
-                strategy.node(cx, open_storage, &Options::default())
+                let node_files = files.of(cx.id());
+                strategy.node(
+                    cx,
+                    Storage::from(&disks),
+                    |_| node_files,
+                    &Options::default(),
+                )
             })
         })
         .with_aliases_of(strategy)

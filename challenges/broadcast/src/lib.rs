@@ -12,5 +12,4 @@ mod strategy;
 mod watched;
 
 pub use dissemination::Windows;
-pub use hardened::Broadcast;
 pub use strategy::Strategy;

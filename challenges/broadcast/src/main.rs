@@ -3,10 +3,12 @@
 //! Read `simple.rs` first. The hardened solution stores its values in `hardened/mod.rs`, and spreads them through the
 //! star in `challenges/dissemination/src/star/mod.rs`.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use broadcast::{Strategy, Windows};
 use clap::{Parser, ValueEnum};
+use storage::Storage;
 
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
@@ -17,6 +19,10 @@ struct Arguments {
     /// The trade-off between message count and latency. Used by --strategy hardened.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
+    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
+    /// directory that lasts as long as the test. Used by --strategy hardened.
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -37,5 +43,6 @@ fn main() -> ExitCode {
         Profile::Balanced => Windows::balanced(),
         Profile::Swift => Windows::swift(),
     };
-    glomers::run(move |cx| arguments.strategy.node(cx, windows))
+    let storage = Storage::data_dir(arguments.data_dir);
+    glomers::run(move |cx| arguments.strategy.node(cx, storage, windows))
 }

@@ -1,8 +1,10 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`, then `FAILOVER.md`).
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
+use storage::{Format, Storage};
 
+use crate::hardened::Broadcast;
 use crate::programs::failover::{
     step1_incarnations, step2_heartbeats, step3_successor, step4_failover,
 };
@@ -10,7 +12,7 @@ use crate::programs::{
     step1_flood, step2_retry, step3_gossip, step4_star, step5_batches, variant_timed, variant_tree,
 };
 use crate::watched::watched;
-use crate::{Broadcast, Windows, simple};
+use crate::{Windows, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -45,9 +47,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `windows`.
-    pub fn node(self, cx: &Context, windows: Windows) -> AnyNode {
-        match self {
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `windows`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
+    pub fn node(self, cx: &Context, storage: Storage, windows: Windows) -> Result<AnyNode> {
+        Ok(match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
             Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),
             Self::Gossip => watched(step3_gossip::MyNode::new(cx), |node| &node.values),
@@ -60,7 +66,11 @@ impl Strategy {
             Self::Heartbeats => watched(step2_heartbeats::MyNode::new(cx), |node| &node.seen),
             Self::Successor => watched(step3_successor::MyNode::new(cx), |node| &node.seen),
             Self::Failover => watched(step4_failover::MyNode::new(cx), |node| &node.seen),
-            Self::Hardened => AnyNode::new(Broadcast::new(cx, windows)),
-        }
+            Self::Hardened => {
+                storage.start(cx, Format::of_records("broadcast"), move |cx, disk| {
+                    Broadcast::open(cx, disk, windows)
+                })?
+            }
+        })
     }
 }

@@ -1,13 +1,14 @@
 //! Reliable broadcast: delivers every published value to all other nodes, in batches over a star topology.
 //!
 //! A node [publishes](Dissemination::publish) values, and every other node receives each value once, in publication
-//! order. This guarantee holds despite lost, duplicated or reordered messages, network partitions, and crashes of other
-//! nodes. Values are only in memory, so a crash loses those that no other node has yet.
+//! order. This guarantee holds despite lost, duplicated or reordered messages, network partitions, and crashes of any
+//! or all nodes. Each node stores the values on its disk before it sends them or replies to a client.
 //! The solutions to `broadcast`, `g-set`, `pn-counter` and `txn-rw-register` all use this crate.
 //!
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};
 //! use glomers::prelude::*;
+//! use storage::{Format, Storage};
 //!
 //! #[derive(Deserialize)]
 //! #[serde(rename_all = "snake_case")]
@@ -23,6 +24,7 @@
 //!         match request {
 //!             Request::Add { element } => {
 //!                 self.dissemination.publish(element);
+//!                 self.dissemination.sync().await;
 //!                 Ok(Some(serde_json::json!({ "type": "add_ok" })))
 //!             }
 //!             Request::Gossip(gossip) => {
@@ -41,7 +43,14 @@
 //! }
 //!
 //! fn main() -> std::process::ExitCode {
-//!     run(|cx| Set { dissemination: Dissemination::new(cx, Windows::balanced()) })
+//!     run(|cx| {
+//!         Storage::data_dir(None).start(cx, Format::of_records("set"), |cx, disk| {
+//!             let dissemination = Dissemination::open(cx, disk, Windows::balanced(), |_origin, _element| {
+//!                 // Add the stored element to the set.
+//!             })?;
+//!             Ok(Set { dissemination })
+//!         })
+//!     })
 //! }
 //! ```
 //!
@@ -57,12 +66,14 @@
 //!    64 nodes, and `direct` only if [`Windows::direct`] asks for delivery in one hop.
 //!
 //! `replica` runs the repairs beside one fast path, and `gossip` is the wire format of both.
+//! `durable` copies the logs to the disk.
 //! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
 //!
 //! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the star
 //! and a simpler fallback in one file. Read it first.
 
 mod direct;
+mod durable;
 mod gossip;
 mod layout;
 mod logs;
@@ -81,8 +92,9 @@ mod windows;
 
 use std::cell::RefCell;
 
-use glomers::{Context, NodeId};
+use glomers::{Context, NodeId, Result};
 use rand::RngExt;
+use storage::Disk;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
@@ -90,43 +102,67 @@ pub use gossip::Gossip;
 pub use logs::{Item, Origin};
 pub use windows::Windows;
 
+use durable::{StoredLogs, all_values};
+use logs::Logs;
 use replica::Replica;
 
 /// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
     cx: Context,
     replica: RefCell<Replica<T>>,
+    stored: StoredLogs<T>,
     state_changed: Notify,
 }
 
 impl<T: Item> Dissemination<T> {
-    /// Creates the protocol state for this node. Nothing is sent until [`run`](Dissemination::run) is polled.
-    pub fn new(cx: &Context, windows: Windows) -> Self {
+    /// Creates the protocol state for this node, and passes each value on its disk to `deliver`, except for superseded
+    /// ones. Nothing is sent until [`run`](Dissemination::run) is polled.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read, is damaged, or belongs to another node or cluster.
+    pub fn open(
+        cx: &Context,
+        disk: Box<dyn Disk>,
+        windows: Windows,
+        mut deliver: impl FnMut(Origin, T),
+    ) -> Result<Self> {
         let nodes = cx.nodes();
         let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
         let origin = Origin {
             node: me,
             incarnation: cx.rng().random(),
         };
-        let replica = Replica::new(origin, nodes.len(), windows, Instant::now());
-        Self {
+        let mut logs = Logs::new();
+        let stored = StoredLogs::open(cx, disk, &mut logs)?;
+        all_values(&logs).for_each(|(origin, value)| deliver(origin, value));
+        let replica = Replica::new(origin, logs, nodes.len(), windows, Instant::now());
+        Ok(Self {
             cx: cx.clone(),
             replica: RefCell::new(replica),
+            stored,
             state_changed: Notify::new(),
-        }
+        })
     }
 
-    /// Publishes a value to all other nodes.
-    ///
-    /// Returns immediately. The value is stored on this node only, and is lost if the node is killed before sending it.
+    /// Publishes a value to all other nodes. The value survives a crash once [`sync`](Self::sync) has returned, and is
+    /// not sent before it does.
     pub fn publish(&self, value: T) {
-        self.replica.borrow_mut().publish(value, Instant::now());
+        let mut replica = self.replica.borrow_mut();
+        replica.publish(value, Instant::now());
+        self.stored.append_new_values(&replica.state.logs);
         self.state_changed.notify_one();
+    }
+
+    /// Waits until all values that this node has published or received are on its disk. A node calls this between
+    /// computing a reply and returning it, also for a read. If the disk fails, the node stops instead.
+    pub async fn sync(&self) {
+        self.stored.records.sync().await;
     }
 
     /// Handles a message from another node, and returns the values that are new to this node. Each value is returned
     /// once, in the order in which its origin published it. The result normally excludes this node's own values, but it
-    /// can include values that this node published before a restart.
+    /// can include values that this node published before it lost its disk.
     ///
     /// The message is ignored if `sender` is not another node of the cluster.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
@@ -136,6 +172,7 @@ impl<T: Item> Dissemination<T> {
             return Vec::new();
         };
         let new_values = replica.receive(from, gossip, Instant::now());
+        self.stored.append_new_values(&replica.state.logs);
         self.state_changed.notify_one();
         new_values
     }
@@ -144,8 +181,13 @@ impl<T: Item> Dissemination<T> {
     pub async fn run(&self, cx: &Context) {
         loop {
             let outgoing = self.replica.borrow_mut().poll(Instant::now());
-            for (peer, gossip) in outgoing {
-                cx.send(&cx.nodes()[peer], &gossip);
+            if !outgoing.is_empty() {
+                let cx = cx.clone();
+                self.stored.records.after_sync(move || {
+                    for (peer, gossip) in outgoing {
+                        cx.send(&cx.nodes()[peer], &gossip);
+                    }
+                });
             }
             let deadline = self.replica.borrow().next_deadline();
             tokio::select! {

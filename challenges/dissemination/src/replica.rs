@@ -28,7 +28,14 @@ pub(crate) struct Replica<T: Item> {
 }
 
 impl<T: Item> Replica<T> {
-    pub(crate) fn new(origin: Origin, node_count: usize, windows: Windows, now: Instant) -> Self {
+    /// Creates a node that starts with `logs`. It lists them to its neighbors, which ask for the values that they lack.
+    pub(crate) fn new(
+        origin: Origin,
+        logs: Logs<T>,
+        node_count: usize,
+        windows: Windows,
+        now: Instant,
+    ) -> Self {
         let me = origin.node;
         let round = windows.round;
         let layout = Layout::new(node_count);
@@ -41,11 +48,16 @@ impl<T: Item> Replica<T> {
         let leaves = Vec::from_iter((0..node_count).filter(|&node| hub_of(node) == Some(me)));
         let links = hub.iter().chain(&leaves);
         let state = State {
-            logs: Logs::new(),
             hub,
             links: links
-                .map(|&peer| (peer, Link::new(Some(peer) == hub, round, now)))
+                .map(|&peer| {
+                    (
+                        peer,
+                        Link::new(Some(peer) == hub, round, logs.version(), now),
+                    )
+                })
                 .collect(),
+            logs,
             is_stranded: false,
             rtt: Rtt::default(),
             outbox: Vec::new(),
@@ -56,9 +68,13 @@ impl<T: Item> Replica<T> {
                 let star = star(hub, leaves, windows, now);
                 Box::new(Direct::new(star, origin, node_count, window))
             }
-            None if has_groups && layout.group(me).start == me => {
-                Box::new(GroupHub::new(me, layout, windows, now))
-            }
+            None if has_groups && layout.group(me).start == me => Box::new(GroupHub::new(
+                me,
+                layout,
+                windows,
+                state.logs.version(),
+                now,
+            )),
             None => Box::new(star(hub, leaves, windows, now)),
         };
         Self {

@@ -14,7 +14,7 @@ pub struct Windows {
     /// `None`, all values travel through the hub.
     pub direct: Option<Duration>,
     /// Whether a node sends each value to the hub at once, in a message of its own. Otherwise it holds its values until
-    /// just before the hub's next round, so that they share a message, and a crash loses the values that it holds.
+    /// just before the hub's next round, so that they share a message.
     pub eager: bool,
 }
 

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
+use storage::{Format, Storage};
 
+use crate::hardened::GSet;
 use crate::programs::{step1_once, step2_retry};
+use crate::simple;
 use crate::watched::Watched;
-use crate::{GSet, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -24,10 +26,14 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval between its
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval between its
     /// gossip rounds.
-    pub fn node(self, cx: &Context, round: Duration) -> AnyNode {
-        match self {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
+    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+        Ok(match self {
             Self::Once => AnyNode::new(Watched {
                 node: step1_once::MyNode::new(cx),
                 elements_of: |node| &node.elements,
@@ -37,7 +43,9 @@ impl Strategy {
                 elements_of: |node| &node.elements,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(GSet::new(cx, round)),
-        }
+            Self::Hardened => storage.start(cx, Format::of_records("g-set"), move |cx, disk| {
+                GSet::open(cx, disk, round)
+            })?,
+        })
     }
 }

@@ -11,6 +11,7 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
 use kafka::Settings;
+use storage::Storage;
 
 /// The number of seeds that each result is averaged over.
 const SEEDS: u64 = 5;
@@ -22,7 +23,9 @@ const TIME_LIMIT: Duration = secs(20);
 fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     let load = Load::of(workload::Kafka).rate(1000.0);
     let run = Simulation::new(Seed(seed))
-        .nodes(nodes, move |cx: &Context| kafka::Kafka::new(cx, settings))
+        .nodes(nodes, move |cx: &Context| {
+            kafka::Strategy::Hardened.node(cx, Storage::volatile(), settings)
+        })
         .run(load.concurrency(2 * nodes).time_limit(TIME_LIMIT));
     run.assert_valid();
     run

@@ -11,6 +11,5 @@ mod simple;
 mod strategy;
 mod watched;
 
-pub use hardened::Kafka;
 pub use hardened::settings::Settings;
 pub use strategy::Strategy;

@@ -3,11 +3,13 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, which has a map of its replication,
 //! takeover and fencing.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use kafka::{Settings, Strategy};
+use storage::Storage;
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
@@ -19,7 +21,7 @@ struct Arguments {
     /// [default: half of the nodes, rounded up, and at least 3]
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
     replicas: Option<u32>,
-    /// Number of replicas with which writes go on after others have failed. The crash of that many nodes can lose
+    /// Number of replicas with which writes go on after others have failed. The loss of that many disks can lose
     /// acknowledged writes. Used by --strategy hardened.
     /// [default: half of the nodes, rounded up, at least 2, and at most --replicas]
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
@@ -27,6 +29,10 @@ struct Arguments {
     /// Maximum time that a write is delayed for batching. Used by --strategy hardened.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
+    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
+    /// directory that lasts as long as the test. Used by --strategy hardened.
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
 }
 
 fn main() -> ExitCode {
@@ -36,5 +42,6 @@ fn main() -> ExitCode {
         min_in_sync: arguments.min_in_sync.map(|count| count as usize),
         budget: Duration::from_millis(arguments.budget_ms),
     };
-    glomers::run(move |cx| arguments.strategy.node(cx, settings))
+    let storage = Storage::data_dir(arguments.data_dir);
+    glomers::run(move |cx| arguments.strategy.node(cx, storage, settings))
 }

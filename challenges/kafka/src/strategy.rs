@@ -2,7 +2,9 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
+use storage::{Format, Storage};
 
+use crate::hardened::Kafka;
 use crate::programs::failover::{
     step1_synchronous, step2_isr, step3_takeover, step4_incarnations, step5_failover,
 };
@@ -10,7 +12,7 @@ use crate::programs::{
     step1_memory, step2_read_write, step3_compare_and_set, step4_leader, variant_copies,
 };
 use crate::watched::watched;
-use crate::{Kafka, Settings, simple};
+use crate::{Settings, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -43,12 +45,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `settings`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `settings`.
     ///
     /// # Errors
     ///
-    /// For the hardened solution, returns any error from [`Kafka::new`].
-    pub fn node(self, cx: &Context, settings: Settings) -> Result<AnyNode> {
+    /// For the hardened solution, returns an error if the disk cannot be read or its contents are damaged, or unless
+    /// [`Settings::min_in_sync`] is between 1 and the number of replicas.
+    pub fn node(self, cx: &Context, storage: Storage, settings: Settings) -> Result<AnyNode> {
         Ok(match self {
             Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),
             Self::ReadWrite => AnyNode::new(step2_read_write::MyNode::new(cx)),
@@ -61,7 +64,9 @@ impl Strategy {
             Self::Takeover => AnyNode::new(step3_takeover::MyNode::new(cx)),
             Self::Incarnations => AnyNode::new(step4_incarnations::MyNode::new(cx)),
             Self::Failover => AnyNode::new(step5_failover::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(Kafka::new(cx, settings)?),
+            Self::Hardened => storage.start(cx, Format::of_records("kafka"), move |cx, disk| {
+                Kafka::open(cx, disk, settings)
+            })?,
         })
     }
 }

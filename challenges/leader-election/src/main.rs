@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use leader_election::{Clock, Strategy, Timing};
-use raft::{Disk, FileDisk, StartMode};
+use storage::{StartMode, Storage};
 
 /// A node that takes part in leader election.
 #[derive(Parser)]
@@ -19,12 +19,12 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory that stores election terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
-    /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy hardened.
+    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
+    /// directory that lasts as long as the test. Used by --strategy hardened.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `found` at its first start in a test.
     /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -61,11 +61,7 @@ fn main() -> ExitCode {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let open_disk = || {
-            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
-            let start_mode = arguments.start.unwrap_or(disk.start_mode());
-            Ok(disk.with_start_mode(start_mode))
-        };
-        arguments.strategy.node(cx, open_disk, timing, clock)
+        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
+        arguments.strategy.node(cx, storage, timing, clock)
     })
 }

@@ -2,7 +2,8 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::Disk;
+use raft::LOG_FORMAT;
+use storage::Storage;
 
 use crate::programs::{step1_first_live, step2_bully, step3_majority};
 use crate::watched::{watched_lease, watched_step};
@@ -25,26 +26,17 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk`, `timing` and `clock`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage`, `timing` and `clock`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node<D: Disk>(
+    pub fn node(
         self,
         cx: &Context,
-        open_disk: impl FnOnce() -> Result<D>,
+        storage: Storage,
         timing: Timing,
         clock: Clock,
-    ) -> Result<AnyNode> {
-        self.create(cx, Box::new(|| Lease::new(cx, open_disk()?, timing, clock)))
-    }
-
-    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(
-        self,
-        cx: &Context,
-        hardened: Box<dyn FnOnce() -> Result<Lease> + '_>,
     ) -> Result<AnyNode> {
         Ok(match self {
             Self::FirstLive => watched_step(step1_first_live::MyNode::new(cx), |node, cx| {
@@ -55,7 +47,9 @@ impl Strategy {
                 watched_step(step3_majority::MyNode::new(cx), |node, _| node.leader())
             }
             Self::Simple => watched_lease(simple::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(hardened()?),
+            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
+                Lease::new(cx, disk, timing, clock)
+            })?,
         })
     }
 }

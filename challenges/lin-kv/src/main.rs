@@ -10,7 +10,8 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
-use raft::{Disk, FileDisk, Options, StartMode};
+use raft::Options;
+use storage::{StartMode, Storage};
 
 /// A linearizable key-value store for Maelstrom's lin-kv workload.
 #[derive(Parser)]
@@ -19,12 +20,12 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise a node
-    /// creates a new temporary directory at startup, so a restart loses the log. Used by --strategy hardened.
+    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
+    /// directory that lasts as long as the test. Used by --strategy hardened.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `found` at its first start in a test.
     /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -45,11 +46,7 @@ fn main() -> ExitCode {
     let request_timeout = Duration::from_millis(arguments.request_timeout);
     let options = Options::with_request_timeout(request_timeout);
     glomers::run(move |cx| {
-        let open_disk = || {
-            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
-            let start_mode = arguments.start.unwrap_or(disk.start_mode());
-            Ok(disk.with_start_mode(start_mode))
-        };
-        arguments.strategy.node(cx, open_disk, options)
+        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
+        arguments.strategy.node(cx, storage, options)
     })
 }

@@ -2,7 +2,8 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::{Disk, Options};
+use raft::{LOG_FORMAT, Options};
+use storage::Storage;
 
 use crate::LinKv;
 use crate::programs::{step1_copies, step2_primary, step3_successor, step4_majority};
@@ -27,26 +28,12 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk` and `options`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `options`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node<D: Disk>(
-        self,
-        cx: &Context,
-        open_disk: impl FnOnce() -> Result<D>,
-        options: Options,
-    ) -> Result<AnyNode> {
-        self.create(cx, Box::new(|| LinKv::new(cx, open_disk()?, options)))
-    }
-
-    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(
-        self,
-        cx: &Context,
-        hardened: Box<dyn FnOnce() -> Result<LinKv> + '_>,
-    ) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, storage: Storage, options: Options) -> Result<AnyNode> {
         Ok(match self {
             Self::Copies => AnyNode::new(step1_copies::MyNode::new(cx)),
             Self::Primary => AnyNode::new(step2_primary::MyNode::new(cx)),
@@ -60,7 +47,9 @@ impl Strategy {
             }),
             // `Watched` wraps the Raft node in `simple.rs`, and reports that node's state for the lesson's diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
-            Self::Hardened => AnyNode::new(hardened()?),
+            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
+                LinKv::new(cx, disk, options)
+            })?,
         })
     }
 }

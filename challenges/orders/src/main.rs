@@ -11,7 +11,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
 use orders::{Options, REQUEST_TIMEOUT, Strategy};
-use raft::{Disk, FileDisk, StartMode};
+use storage::{StartMode, Storage};
 
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
@@ -20,13 +20,12 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
-    /// that is set. Otherwise, each start uses a new temporary directory. Used by the strategies `one-log`, `parts` and
-    /// `hardened`.
+    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
+    /// directory that lasts as long as the test. Used by the strategies `one-log`, `parts` and `hardened`.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `found` at its first start in a test.
     /// Used by the strategies `one-log`, `parts` and `hardened`.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -101,12 +100,9 @@ fn main() -> ExitCode {
         ..Options::default()
     };
     glomers::run(move |cx| {
-        let open_storage = || {
-            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
-            let start_mode = arguments.start.unwrap_or(disk.start_mode());
-            let files = Directory::new(disk.dir());
-            Ok((disk.with_start_mode(start_mode), files))
-        };
-        arguments.strategy.node(cx, open_storage, &options)
+        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
+        arguments
+            .strategy
+            .node(cx, storage, Directory::beside, &options)
     })
 }

@@ -2,7 +2,8 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::Disk;
+use raft::LOG_FORMAT;
+use storage::{Disk, Storage};
 
 use crate::hardened::archive::Files;
 use crate::hardened::primary::server::PrimaryBackupServer;
@@ -38,26 +39,39 @@ pub enum Strategy {
 impl Strategy {
     /// Creates a node that follows this strategy. The steps and the one-file solution ignore `options`.
     ///
-    /// `open_storage` returns a disk for the Raft logs and an archive for old orders. Only the strategies with Raft call it.
+    /// `storage` holds the Raft logs, and `open_files` returns the archive for old orders that belongs with that disk. Only
+    /// the strategies with Raft use them.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk is unreadable or corrupt.
-    pub fn node<D: Disk, F: Files>(
+    pub fn node<F: Files>(
         self,
         cx: &Context,
-        open_storage: impl FnOnce() -> Result<(D, F)>,
+        storage: Storage,
+        open_files: impl FnOnce(&dyn Disk) -> F + 'static,
         options: &Options,
     ) -> Result<AnyNode> {
-        let server = |options: &Options, commit| {
-            let (disk, files) = open_storage()?;
+        let make_server = |cx: &Context, disk: Box<dyn Disk>, options: &Options, commit| {
+            let files = open_files(&*disk);
             Server::new(cx, disk, files, options, commit)
         };
-        self.create(cx, options, Box::new(server))
+        self.create(cx, storage, options, Box::new(make_server))
     }
 
     /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(self, cx: &Context, options: &Options, server: MakeServer<'_>) -> Result<AnyNode> {
+    fn create(
+        self,
+        cx: &Context,
+        storage: Storage,
+        options: &Options,
+        make_server: MakeServer,
+    ) -> Result<AnyNode> {
+        let server = |options: Options, commit| {
+            storage.start(cx, LOG_FORMAT, move |cx, disk| {
+                make_server(cx, disk, &options, commit)
+            })
+        };
         Ok(match self {
             Self::OneNode => AnyNode::new(step1_one_node::MyNode::new(cx)),
             Self::Primary => AnyNode::new(Watched(step2_primary::MyNode::new(cx))),
@@ -70,12 +84,12 @@ impl Strategy {
                     shards: 1,
                     ..options.clone()
                 };
-                AnyNode::new(server(&options, Commit::Atomic)?)
+                server(options, Commit::Atomic)?
             }
-            Self::Parts => AnyNode::new(server(options, Commit::InParts)?),
-            Self::Hardened => AnyNode::new(server(options, Commit::Atomic)?),
+            Self::Parts => server(options.clone(), Commit::InParts)?,
+            Self::Hardened => server(options.clone(), Commit::Atomic)?,
         })
     }
 }
 
-type MakeServer<'a> = Box<dyn FnOnce(&Options, Commit) -> Result<Server> + 'a>;
+type MakeServer = Box<dyn FnOnce(&Context, Box<dyn Disk>, &Options, Commit) -> Result<Server>>;

@@ -11,5 +11,5 @@ mod simple;
 mod strategy;
 mod watched;
 
-pub use hardened::{PnCounter, ROUND};
+pub use hardened::ROUND;
 pub use strategy::Strategy;

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
+use storage::{Format, Storage};
 
+use crate::hardened::PnCounter;
 use crate::programs::{step1_changes, step2_retry, step3_totals};
+use crate::simple;
 use crate::watched::Watched;
-use crate::{PnCounter, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -26,10 +28,14 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval between its
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval between its
     /// gossip rounds.
-    pub fn node(self, cx: &Context, round: Duration) -> AnyNode {
-        match self {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
+    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+        Ok(match self {
             Self::Changes => AnyNode::new(Watched {
                 node: step1_changes::MyNode::new(cx),
                 value_of: step1_changes::MyNode::sum,
@@ -43,7 +49,11 @@ impl Strategy {
                 value_of: step3_totals::MyNode::sum,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(PnCounter::new(cx, round)),
-        }
+            Self::Hardened => {
+                storage.start(cx, Format::of_records("pn-counter"), move |cx, disk| {
+                    PnCounter::open(cx, disk, round)
+                })?
+            }
+        })
     }
 }

@@ -13,8 +13,8 @@
 //!    read `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`. The
 //!    server leaves all I/O to its caller, the *driver*. An [`Output`] tells the driver what to do, such as which
 //!    records to persist and which messages to send. The driver must persist the records before it does anything else.
-//! 3. Modules `wal` and `disk` make the records durable. The write-ahead log, [`Wal`], writes them to a [`Disk`]. A
-//!    [`FileDisk`] uses real files. [`Disks`] provides simulated disks, which lose unsynced bytes in a crash.
+//! 3. Module `wal` makes the records durable. The write-ahead log, [`Wal`], writes them to a [`Disk`](storage::Disk) of
+//!    the [`storage`] crate, which is either a real file or simulated.
 //! 4. Modules `admission` and `envelope` handle a server that starts with an empty disk. Such a server may have
 //!    forgotten earlier votes and acknowledgements. [`Admission`] keeps the server out of the protocol until it can
 //!    take part without contradicting those votes and acknowledgements. It also keeps different clusters apart.
@@ -33,7 +33,8 @@
 //! use std::time::Duration;
 //!
 //! use glomers::prelude::*;
-//! use raft::{FileDisk, Message, Options, Replica, StateMachine};
+//! use raft::{LOG_FORMAT, Message, Options, Replica, StateMachine};
+//! use storage::Storage;
 //!
 //! #[derive(Default, Serialize, Deserialize)]
 //! struct Total(i64);
@@ -83,16 +84,14 @@
 //! }
 //!
 //! fn main() -> std::process::ExitCode {
+//!     let options = Options::with_request_timeout(Duration::from_millis(900));
 //!     glomers::run(|cx| {
-//!         let disk = FileDisk::for_node(cx, None)?;
-//!         let options = Options::with_request_timeout(Duration::from_millis(900));
-//!         Ok::<_, Error>(Counter(Replica::new(cx, disk, options)?))
+//!         Storage::data_dir(None).start(cx, LOG_FORMAT, |cx, disk| Ok(Counter(Replica::new(cx, disk, options)?)))
 //!     })
 //! }
 //! ```
 
 mod admission;
-mod disk;
 mod envelope;
 mod exact_json;
 mod log;
@@ -105,9 +104,8 @@ mod wal;
 
 pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
-    Purpose, Report, StartMode, Status,
+    Purpose, Report, Status,
 };
-pub use self::disk::{Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT};
 pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
 pub use self::log::Log;
@@ -118,4 +116,4 @@ pub use self::persistent::{Persistent, Record};
 pub use self::replica::{LogCommand, Message, Options, Replica, StateMachine};
 pub use self::server::{ChangeRefused, Config, NotLeader, Output, Raft};
 pub use self::session::Stamped;
-pub use self::wal::{Recovered, Scanned, Wal};
+pub use self::wal::{LOG_FORMAT, Recovered, Scanned, Wal};

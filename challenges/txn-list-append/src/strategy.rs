@@ -2,7 +2,8 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::{Disk, Options};
+use raft::{LOG_FORMAT, Options};
+use storage::Storage;
 
 use crate::programs::{step1_keys, step2_whole, step3_tree};
 use crate::{RaftNode, simple};
@@ -24,32 +25,20 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `open_disk` and `options`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `options`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node<D: Disk>(
-        self,
-        cx: &Context,
-        open_disk: impl FnOnce() -> Result<D>,
-        options: Options,
-    ) -> Result<AnyNode> {
-        self.create(cx, Box::new(|| RaftNode::new(cx, open_disk()?, options)))
-    }
-
-    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(
-        self,
-        cx: &Context,
-        hardened: Box<dyn FnOnce() -> Result<RaftNode> + '_>,
-    ) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, storage: Storage, options: Options) -> Result<AnyNode> {
         Ok(match self {
             Self::Keys => AnyNode::new(step1_keys::MyNode::new(cx)),
             Self::Whole => AnyNode::new(step2_whole::MyNode::new(cx)),
             Self::Tree => AnyNode::new(step3_tree::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(hardened()?),
+            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
+                RaftNode::new(cx, disk, options)
+            })?,
         })
     }
 }

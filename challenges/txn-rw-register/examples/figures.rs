@@ -10,7 +10,8 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use txn_rw_register::Registers;
+use storage::Storage;
+use txn_rw_register::Strategy;
 
 /// The parameters of a run.
 struct Scenario {
@@ -30,7 +31,7 @@ fn run(scenario: &Scenario) -> Run {
     } = scenario;
     let mut simulation = Simulation::new(Seed(0))
         .nodes(node_count, move |cx: &Context| {
-            Registers::new(cx, ms(round_ms))
+            Strategy::Hardened.node(cx, Storage::volatile(), ms(round_ms))
         })
         .latency(Latency::constant(ms(latency_ms)));
     if has_partition {

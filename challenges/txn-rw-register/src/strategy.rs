@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
+use storage::{Format, Storage};
 
+use crate::hardened::Registers;
 use crate::programs::{step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks};
+use crate::simple;
 use crate::watched::watched;
-use crate::{Registers, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -30,10 +32,14 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval between its
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval between its
     /// gossip rounds.
-    pub fn node(self, cx: &Context, round: Duration) -> AnyNode {
-        match self {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the disk cannot be read or its contents are damaged.
+    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+        Ok(match self {
             Self::Local => watched(
                 step1_local::MyNode::new(cx),
                 |node| &node.registers,
@@ -60,7 +66,11 @@ impl Strategy {
                 |write| write.value,
             ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
-            Self::Hardened => AnyNode::new(Registers::new(cx, round)),
-        }
+            Self::Hardened => storage.start(
+                cx,
+                Format::of_records("txn-rw-register"),
+                move |cx, disk| Registers::open(cx, disk, round),
+            )?,
+        })
     }
 }

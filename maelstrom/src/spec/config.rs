@@ -327,6 +327,7 @@ impl TestConfig {
     pub(crate) fn stops_nodes(&self) -> bool {
         self.crashes.is_some()
             || self.has_fault(KILL_FAULT)
+            || self.has_fault("kill-all")
             || self.has_fault("pause")
             || self.pauses_first_node()
     }

@@ -6,11 +6,12 @@ use eddy::net::Latency;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
 use eddy::workload::Broadcast;
 use glomers::Context;
+use storage::Storage;
 
 fn run(strategy: Strategy, faults: impl IntoIterator<Item = Schedule>) -> Run {
     let simulation = Simulation::new(1)
         .nodes(5, move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
+            strategy.node(cx, Storage::volatile(), Windows::balanced())
         })
         .latency(Latency::constant(ms(10)));
     let run = faults

@@ -1,7 +1,6 @@
 //! Helpers for testing how a node uses its data directory. The tests cover corrupted files, missing files and locking,
 //! all on the real file system.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -10,20 +9,18 @@ use std::time::Duration;
 
 use eddy_harness::tools::time_limit::TimeLimit;
 use glomers::{AnyNode, Context, Result};
-use raft::FileDisk;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
+use test_support::durability::{Files, read_files};
 
 /// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
-/// A function that creates the node under test. The node stores its state on the given disk.
-pub type NodeFactory = fn(&Context, FileDisk) -> Result<AnyNode>;
-
-/// The contents of a node's directory, by file name.
-pub type Files = BTreeMap<String, Vec<u8>>;
+/// A function that creates the node under test. The node stores its state in the given storage.
+pub type NodeFactory = fn(&Context, Storage) -> Result<AnyNode>;
 
 /// The data directory of a cluster whose only node is `n0`.
 pub struct DataDir {
@@ -73,7 +70,7 @@ impl DataDir {
         let path = self.temp.path().to_owned();
         let make_node = self.make_node;
         let mut node = ControlledNode::start("n0", &["n0"], move |cx| {
-            make_node(cx, FileDisk::for_node(cx, Some(path))?)
+            make_node(cx, Storage::data_dir(Some(path)))
         })?;
         node.run_for(SETTLE_TIME);
         let run_request = |request: &Value| {
@@ -108,17 +105,6 @@ impl DataDir {
         self.set_files(&intact_files);
         expected
     }
-}
-
-fn read_files(dir: &Path) -> Files {
-    let entries = fs::read_dir(dir).expect("the directory exists");
-    entries
-        .map(|entry| {
-            let entry = entry.expect("the directory is readable");
-            let bytes = fs::read(entry.path()).expect("the file is readable");
-            (entry.file_name().to_string_lossy().into_owned(), bytes)
-        })
-        .collect()
 }
 
 /// Returns corrupted copies of a directory's contents, each with a description. In each copy, one file is missing, is

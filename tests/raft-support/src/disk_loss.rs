@@ -1,5 +1,6 @@
 //! Simulations in which nodes lose their disks.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -10,7 +11,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, Load, Run, Simulation, for_seeds, ms, secs};
 use glomers::IntoNode;
 use glomers::prelude::*;
-use raft::{Disks, MemoryDisk, StartMode};
+use storage::{Disks, MemoryDisk, StartMode};
 use tokio::time::sleep;
 
 const TIME_LIMIT: Duration = secs(16);
@@ -18,8 +19,8 @@ const TIME_LIMIT: Duration = secs(16);
 /// Every request that starts at or after this time must be served. By then, all faults have been over for at least 4 s.
 const RECOVERED_AT: Duration = secs(14);
 
-/// The start modes of a program with and without `--data-dir`.
-const DEFAULT_START_MODES: [StartMode; 2] = [StartMode::Infer, StartMode::Optimistic];
+/// The start modes of a node that has lost its disk, with and without `--data-dir`.
+const REPLACEMENT_MODES: [StartMode; 2] = [StartMode::Infer, StartMode::Rejoin];
 
 /// A function that creates the node under test, given the node's disk.
 type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
@@ -120,7 +121,7 @@ pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
             let at = secs(1 + 4 * node);
             Kill::of(Target::Node(node as usize)).between(at, at + ms(10 + 900 * (seed.0 % 2)))
         };
-        for start_mode in DEFAULT_START_MODES {
+        for start_mode in REPLACEMENT_MODES {
             let simulation = (0..3)
                 .map(kill)
                 .fold(cluster(seed, make_node, start_mode), Simulation::nemesis);
@@ -138,7 +139,7 @@ pub fn assert_survives_disk_loss_during_partition<N: IntoNode + 'static>(
     load: fn() -> Load,
 ) {
     for_seeds(2, |seed| {
-        for start_mode in DEFAULT_START_MODES {
+        for start_mode in REPLACEMENT_MODES {
             let run = cluster(seed, make_node, start_mode)
                 .script(async |network| {
                     sleep(secs(2)).await;
@@ -192,7 +193,13 @@ fn cluster<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     start_mode: StartMode,
 ) -> Simulation {
+    let started_nodes = Rc::new(RefCell::new(BTreeSet::new()));
     let start_node = move |cx: &Context| {
+        let is_first_start = started_nodes.borrow_mut().insert(cx.id().to_owned());
+        let start_mode = match start_mode {
+            StartMode::Rejoin if is_first_start => StartMode::Found,
+            _ => start_mode,
+        };
         let disk = Disks::new(ms(1)).open(cx.id(), &mut cx.rng());
         make_node(cx, disk.with_start_mode(start_mode))
     };

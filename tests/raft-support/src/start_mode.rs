@@ -9,7 +9,6 @@ use serde_json::json;
 /// Asserts that a new node holds a roll call only if it has `--data-dir`, unless `--start` says otherwise.
 pub fn assert_only_data_dir_needs_roll_call(program: &str) {
     for (variable, arguments, expected) in [
-        ("TMPDIR", "", "founders"),
         ("EDDY_DATA_DIR", "", "founders"),
         ("EDDY_DATA_DIR", "--start infer", "roll_call"),
         ("TMPDIR", "--data-dir data", "roll_call"),

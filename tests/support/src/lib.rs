@@ -10,6 +10,11 @@ pub mod claims;
 pub mod conditions;
 pub mod contract;
 pub mod controlled_node;
+#[allow(
+    missing_docs,
+    reason = "most functions here are tests, whose names say what they check"
+)]
+pub mod durability;
 pub mod markdown;
 pub mod recovery;
 pub mod search;

@@ -3,8 +3,9 @@
 //! One node, the *hub*, periodically relays batches of broadcast values to all other nodes. Acknowledgements are
 //! piggybacked on the batches, and a node that the hub does not serve in time exchanges values with its peers.
 //!
-//! This protocol lives in the [`dissemination`] crate, because other challenges need it too. This module stores the
-//! values and replies to clients. `FAILOVER.md` builds the main ideas in one file, and ends with a map of that crate.
+//! This protocol lives in the [`dissemination`] crate, because other challenges need it too. That crate also
+//! writes the values to the node's disk. This module keeps them in a set and replies to clients.
+//! `FAILOVER.md` builds the main ideas in one file, and ends with a map of that crate.
 
 pub(crate) mod values;
 
@@ -14,14 +15,14 @@ use std::rc::Rc;
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 use serde_json::value::RawValue;
+use storage::Disk;
 
 use crate::hardened::values::Values;
 
 /// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
-pub enum Request {
+pub(crate) enum Request {
     Topology,
     Broadcast { message: i64 },
     Read,
@@ -31,26 +32,29 @@ pub enum Request {
 /// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
-pub enum Reply {
+pub(crate) enum Reply {
     TopologyOk,
     BroadcastOk,
     ReadOk { messages: Rc<RawValue> },
 }
 
 /// A node that delivers every value to all nodes.
-pub struct Broadcast {
+pub(crate) struct Broadcast {
     values: RefCell<Values>,
     dissemination: Dissemination<i64>,
 }
 
 impl Broadcast {
-    /// Creates a node. `windows` limits how long the node may delay a value in order to batch it with other values.
-    pub fn new(cx: &Context, windows: Windows) -> Self {
-        Self {
-            values: RefCell::default(),
-            dissemination: Dissemination::new(cx, windows),
-        }
+    /// Creates a node with the values on its disk. `windows` limits how long the node may delay a value in order to batch
+    /// it with other values.
+    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, windows: Windows) -> Result<Self> {
+        let mut values = Values::default();
+        let dissemination =
+            Dissemination::open(cx, disk, windows, |_, value| _ = values.insert(value))?;
+        Ok(Self {
+            values: RefCell::new(values),
+            dissemination,
+        })
     }
 }
 
@@ -83,6 +87,10 @@ impl Node for Broadcast {
         };
         // Report the values to the test harness, which displays them.
         self.values.borrow_mut().show(cx);
+        if reply.is_some() {
+            // A client must not learn of a value that a crash could still erase.
+            self.dissemination.sync().await;
+        }
         Ok(reply)
     }
 

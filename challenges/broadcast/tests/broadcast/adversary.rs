@@ -2,22 +2,26 @@
 //! to find the coordinating node, and then attacks that node.
 
 use broadcast::{Strategy, Windows};
-use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 
+use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
 
 /// Returns a *swarm*, which generates random test configurations. This swarm's runs are short, because broadcast has no
 /// leader elections to wait for.
 fn swarm() -> Swarm {
-    crate::swarm::swarm().time_limit(secs(6), secs(1))
+    // The lesson's programs keep their data in memory.
+    crate::swarm::swarm()
+        .time_limit(secs(6), secs(1))
+        .without(&[FaultKind::Kill])
 }
 
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
+            strategy.node(cx, Storage::volatile(), Windows::balanced())
         })
         .run(config.load())
 }

@@ -6,8 +6,10 @@ use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Step, WriteAndRead};
 
-fn challenge() -> Challenge {
-    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Windows::balanced()));
+pub(crate) fn challenge() -> Challenge {
+    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
+        strategy.node(cx, storage, Windows::balanced())
+    });
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "broadcast", "message": number}),
@@ -24,6 +26,7 @@ test_support::claim_tests!(
         HasDataModel,
         HasWrites,
         SendsPeerRequests,
+        SurvivesCrashes,
         BreaksUnderCrashes,
         FailsOver,
         RepliesFromMemory

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use broadcast::{Broadcast, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::edn::Value;
 use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::net::Latency;
@@ -11,12 +11,15 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
+use storage::Storage;
 
 /// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches
 /// values before it sends them.
 pub(crate) fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
-        .nodes(node_count, move |cx: &Context| Broadcast::new(cx, windows))
+        .nodes(node_count, move |cx: &Context| {
+            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+        })
         .latency(Latency::constant(ms(100)))
 }
 

@@ -2,13 +2,14 @@
 
 use broadcast::{Strategy, Windows};
 use serde_json::json;
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 #[test]
 fn large_set_is_displayed_by_its_size() {
     glomers::watch_states(true);
     let node = ControlledNode::start("n0", &["n0"], |cx| {
-        Strategy::Hardened.node(cx, Windows::balanced())
+        Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced())
     })
     .unwrap();
     glomers::watch_states(false);

@@ -1,12 +1,13 @@
 //! Exhaustive search: explores every possible order of a few events in a small cluster. Each order is a *schedule*.
 
-use broadcast::{Broadcast, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::edn::Value;
 use eddy_harness::generator::Invocation;
 use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
+use storage::Storage;
 
 #[test]
 #[ignore = "an exhaustive search"]
@@ -30,7 +31,8 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
         // `Windows` sets how long a node may delay values to batch them.
-        let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());
+        let make_node =
+            |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced());
         let load = Load::of(workload::Broadcast)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -12,6 +12,7 @@ use eddy_harness::simulation::{Swarm, for_seeds, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::workload;
 use glomers::prelude::{Context, Value, json};
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 use crate::common::{acknowledged_values, load, reads};
@@ -86,7 +87,7 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
         let run = config
             .simulation()
             .nodes(config.nodes, |cx: &Context| {
-                Strategy::Failover.node(cx, Windows::balanced())
+                Strategy::Failover.node(cx, Storage::volatile(), Windows::balanced())
             })
             .run(config.load());
         if run.kills() == 0 {
@@ -119,7 +120,7 @@ const TURN: Duration = ms(350);
 fn start_n1() -> ControlledNode {
     let nodes = ["n0", "n1", "n2", "n3", "n4", "n5"];
     let node = ControlledNode::start("n1", &nodes, |cx| {
-        Strategy::Failover.node(cx, Windows::balanced())
+        Strategy::Failover.node(cx, Storage::volatile(), Windows::balanced())
     })
     .unwrap();
     node.send("c1", json!({"type": "topology"}));

@@ -9,6 +9,7 @@ mod claims;
 mod common;
 mod delivery;
 mod displayed_state;
+mod durability;
 mod every_order;
 mod failover;
 mod faults;

@@ -1,17 +1,21 @@
 //! Tests that the cluster recovers from outages within the time bounds that `docs/recovery.md` states.
 
-use broadcast::{Broadcast, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
-use glomers::Context;
 
+use storage::Disks;
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let profiles = [Windows::balanced(), Windows::frugal(), Windows::swift()];
     let cluster = |seed, &windows: &Windows| {
-        Simulation::new(seed).nodes(5, move |cx: &Context| Broadcast::new(cx, windows))
+        Simulation::new(seed).nodes(
+            5,
+            Disks::default()
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, windows)),
+        )
     };
     let load = |_: &_| Load::of(workload::Broadcast);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &profiles, cluster, load);

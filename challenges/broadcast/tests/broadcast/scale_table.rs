@@ -19,7 +19,7 @@ use std::io::{Write, stdout};
 use std::rc::Rc;
 use std::time::Duration;
 
-use broadcast::{Broadcast, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
@@ -29,6 +29,7 @@ use glomers::Context;
 use tokio::time::sleep;
 
 use delivery::DeliveryTimes;
+use storage::Storage;
 
 /// The time at which a fault begins.
 const FAULT_AT: Duration = secs(5);
@@ -169,7 +170,7 @@ fn cluster(node_count: usize) -> Simulation {
     Simulation::new(Seed(0))
         .nodes(node_count, |cx: &Context| {
             // The batching windows limit how long a node may delay a value.
-            Broadcast::new(cx, Windows::balanced())
+            Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))
 }

@@ -1,20 +1,19 @@
 //! Tests the broadcast solution in many random configurations (swarm testing). Each run's seed determines its cluster,
 //! network and faults.
 
-use broadcast::{Broadcast, Windows};
-use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use broadcast::{Strategy, Windows};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
+use storage::Disks;
 
-/// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because
-/// killing a node would lose any value that no other node has received yet.
+/// Returns a *swarm*, a generator of random test configurations.
 pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
         .latency_up_to(ms(200))
         // Clients send requests for 15 s. The second argument is the length of the fault-free period at the end.
         .time_limit(secs(15), secs(0))
-        .without(&[FaultKind::Kill])
 }
 
 /// Runs `Broadcast` nodes in the given configuration, with randomly chosen `Windows`. The windows set how long a node
@@ -36,9 +35,11 @@ pub(crate) fn run(config: &Configuration) -> Run {
     };
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| {
-            Broadcast::new(cx, windows)
-        })
+        .nodes(
+            config.nodes,
+            Disks::new(ms(2))
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, windows)),
+        )
         .note(format_args!("{windows:?}"))
         .run(config.load())
 }

@@ -46,7 +46,7 @@ impl<T> Run<T> {
 }
 
 /// The JSON representation of a run: `[node, incarnation, after, values]`. Most runs have one or two values, so the names
-/// of fields would be most of their size.
+/// of fields would be most of their size. Disks [store](crate::durable) runs in this form too.
 #[derive(Serialize, Deserialize)]
 struct WireRun<T>(
     usize,

@@ -7,8 +7,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// The publisher of a log: one incarnation of a node. An incarnation begins when the node starts, and ends when it
 /// crashes.
 ///
-/// A node loses its log when it crashes, so it cannot continue the numbering after a restart. Instead, it picks a
-/// random `incarnation` number and begins a new log.
+/// A restarted node could continue the numbering of its stored log, but its disk may be new, or an old backup. Two
+/// values would then get the same number, and one would never be delivered. The node therefore picks a random
+/// `incarnation` number and begins a new log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u32)", into = "(usize, u32)")]
 pub struct Origin {

@@ -40,7 +40,14 @@ pub(crate) struct GroupHub {
 }
 
 impl GroupHub {
-    pub(crate) fn new(me: usize, layout: Layout, windows: Windows, now: Instant) -> Self {
+    /// Creates a hub that exchanges the values after `exchanged_version` of the logs.
+    pub(crate) fn new(
+        me: usize,
+        layout: Layout,
+        windows: Windows,
+        exchanged_version: u64,
+        now: Instant,
+    ) -> Self {
         let interval = windows.round;
         let hubs = if me == ROOT {
             let other_hubs = layout.column(ROOT).skip(1).collect();
@@ -62,7 +69,7 @@ impl GroupHub {
             beat: None,
             pending_since: None,
             last_exchange_at: None,
-            exchanged_version: 0,
+            exchanged_version,
         }
     }
 

@@ -76,14 +76,20 @@ struct Unacked {
 }
 
 impl Link {
-    pub(crate) fn new(is_to_hub: bool, interval: Duration, now: Instant) -> Self {
+    /// Creates a link that sends the values after `sent_version` of the logs.
+    pub(crate) fn new(
+        is_to_hub: bool,
+        interval: Duration,
+        sent_version: u64,
+        now: Instant,
+    ) -> Self {
         Self {
             is_to_hub,
             interval,
             started_at: now,
             sent_count: 0,
             last_timestamp: 0,
-            sent_version: 0,
+            sent_version,
             known: Vector::default(),
             unacked: VecDeque::new(),
             owes_round: false,

@@ -21,6 +21,7 @@ use tokio::time::Instant;
 
 use crate::Windows;
 use crate::gossip::{Gossip, Sync as SyncHeader};
+use crate::logs::Logs;
 use crate::logs::{Item, Origin};
 use crate::replica::Replica;
 use crate::timing::to_ms;
@@ -85,6 +86,7 @@ impl<T: Item + PartialEq> Cluster<T> {
                     node,
                     incarnation: 100,
                 },
+                Logs::new(),
                 node_count,
                 windows,
                 now,
@@ -122,19 +124,27 @@ impl<T: Item + PartialEq> Cluster<T> {
         self.poll_at[node] = Some(self.now);
     }
 
-    /// Replaces a node with an empty one.
+    /// Replaces a node with an empty one, as if it had lost its disk.
     fn restart(&mut self, node: usize) {
+        self.nodes[node].state.logs = Logs::new();
+        self.restart_with_disk(node);
+        self.data[node].clear();
+        self.received[node].clear();
+        self.received_at[node].clear();
+    }
+
+    /// Replaces a node with one that has only its logs.
+    fn restart_with_disk(&mut self, node: usize) {
         let incarnation = self.nodes[node].origin.incarnation + 100;
+        let logs = std::mem::replace(&mut self.nodes[node].state.logs, Logs::new());
         self.nodes[node] = Replica::new(
             Origin { node, incarnation },
+            logs,
             self.nodes.len(),
             self.windows,
             self.now,
         );
         self.poll_at[node] = Some(self.now);
-        self.data[node].clear();
-        self.received[node].clear();
-        self.received_at[node].clear();
     }
 
     fn stranded_nodes(&self) -> Vec<usize> {

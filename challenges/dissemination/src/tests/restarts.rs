@@ -144,3 +144,31 @@ fn one_survivor_restores_a_large_cluster() {
         }
     }
 }
+
+/// Every node crashes right after it has stored a value, which no message has carried. In half of the cases, a value that
+/// is published after the restart makes the star busy before any link has compared the logs.
+#[test]
+fn stored_values_spread_after_all_nodes_restart() {
+    let profiles = [Windows::balanced(), Windows::frugal(), Windows::swift()];
+    for (windows, node_count) in profiles
+        .into_iter()
+        .flat_map(|windows| [2, 5, 70].map(|count| (windows, count)))
+    {
+        for is_busy in [false, true] {
+            let mut cluster = idle_cluster(node_count, windows);
+            for node in 0..node_count {
+                cluster.publish(node, 100 + node as i64);
+                cluster.restart_with_disk(node);
+            }
+            if is_busy {
+                cluster.publish(0, 1000);
+            }
+            cluster.has_anti_entropy = false;
+            cluster.run_until(IDLE_AT + secs(8));
+            assert!(
+                cluster.agrees_without(&[]),
+                "{node_count} nodes, {windows:?}, busy: {is_busy}"
+            );
+        }
+    }
+}

@@ -3,13 +3,15 @@
 //!
 //! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
 //! and replicate them later, and all replicas converge. The [`dissemination`] crate sends the elements in batches, once
-//! per gossip round. One node, the *hub*, relays the batches to all other nodes.
+//! per gossip round. One node, the *hub*, relays the batches to all other nodes. The crate also writes the elements
+//! to the node's disk.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
+use storage::Disk;
 
 /// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
 /// nodes is under a second. This holds even if a partition forces the element to take several hops. DESIGN.md derives
@@ -23,7 +25,7 @@ const MAX_DISPLAYED_ELEMENTS: usize = 300;
 /// The requests that a node receives from clients and from other nodes.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     /// Adds an element.
     Add {
         /// The element.
@@ -35,10 +37,10 @@ pub enum Request {
     Gossip(Gossip<i64>),
 }
 
-/// The replies to clients and nodes.
+/// The replies to clients.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     /// This node has added the element. The other nodes receive it asynchronously.
     AddOk {},
     /// The elements in this node's replica.
@@ -46,24 +48,25 @@ pub enum Reply {
         /// The elements.
         value: Rc<BTreeSet<i64>>,
     },
-    /// Acknowledges a gossip message. This reply is sent only if the message's sender expects a reply.
-    GossipOk {},
 }
 
 /// A node that holds a replica of the set, and replies to clients without waiting for other nodes.
-pub struct GSet {
+pub(crate) struct GSet {
     /// The replica. It is copy-on-write, so that replies can share it.
     elements: RefCell<Rc<BTreeSet<i64>>>,
     dissemination: Dissemination<i64>,
 }
 
 impl GSet {
-    /// Creates a node with an empty set, which it replicates once per `round`.
-    pub fn new(cx: &Context, round: Duration) -> Self {
-        Self {
-            elements: RefCell::default(),
-            dissemination: Dissemination::new(cx, Windows::every(round)),
-        }
+    /// Creates a node with the elements on its disk, which it replicates once per `round`.
+    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+        let mut elements = BTreeSet::new();
+        let restore = |_, element| _ = elements.insert(element);
+        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        Ok(Self {
+            elements: RefCell::new(Rc::new(elements)),
+            dissemination,
+        })
     }
 
     /// Adds an element. Returns whether the element was new.
@@ -74,9 +77,10 @@ impl GSet {
 
 impl Node for GSet {
     type Request = Request;
-    type Reply = Reply;
+    /// Gossip from other nodes needs no reply.
+    type Reply = Option<Reply>;
 
-    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let reply = match request {
             Request::Add { element } => {
                 // Replicate only new elements. For a known element, this node or a peer has already started
@@ -84,21 +88,25 @@ impl Node for GSet {
                 if self.insert(element) {
                     self.dissemination.publish(element);
                 }
-                Reply::AddOk {}
+                Some(Reply::AddOk {})
             }
-            Request::Read => Reply::ReadOk {
+            Request::Read => Some(Reply::ReadOk {
                 value: Rc::clone(&self.elements.borrow()),
-            },
+            }),
             Request::Gossip(gossip) => {
                 cx.refuse_clients()?;
                 for (_origin, element) in self.dissemination.handle(cx.sender(), gossip) {
                     self.insert(element);
                 }
-                Reply::GossipOk {}
+                None
             }
         };
         // Report this node's state, so that Eddy can display it.
         cx.show(|| displayed_state(&self.elements.borrow()));
+        if reply.is_some() {
+            // A client must not learn of an element that a crash could still erase.
+            self.dissemination.sync().await;
+        }
         Ok(reply)
     }
 

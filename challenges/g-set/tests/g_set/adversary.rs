@@ -1,22 +1,28 @@
 //! Tests the g-set strategies against the adversary. The adversary is a nemesis that watches the traffic and attacks
 //! whichever node looks most like a leader.
 
-use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_set::{ROUND, Strategy};
 use glomers::Context;
 
+use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
 
 /// Returns a swarm (a generator of random test configurations). Each run lasts 6 s, and the last second has no faults.
 /// Such short runs are enough, because g-set nodes never have to wait for an election.
 fn swarm() -> Swarm {
-    crate::swarm::swarm().time_limit(secs(6), secs(1))
+    // The lesson's programs keep their data in memory.
+    crate::swarm::swarm()
+        .time_limit(secs(6), secs(1))
+        .without(&[FaultKind::Kill])
 }
 
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx, ROUND))
+        .nodes(config.nodes, move |cx: &Context| {
+            strategy.node(cx, Storage::volatile(), ROUND)
+        })
         .run(config.load())
 }
 

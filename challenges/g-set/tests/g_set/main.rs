@@ -2,6 +2,7 @@
 
 mod adversary;
 mod claims;
+mod durability;
 mod every_order;
 mod lower_bound;
 mod options;
@@ -21,14 +22,17 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use eddy_harness::workload;
-use g_set::{GSet, ROUND};
+use g_set::{ROUND, Strategy};
 use glomers::Context;
 use lower_bound::{HOP_LATENCY, NODES, elements_in_read, median_latencies, node_of};
+use storage::Storage;
 
 /// Creates a five-node cluster with a network latency of 100 ms. The nodes gossip their new elements once per `ROUND`.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
-        .nodes(NODES, |cx: &Context| GSet::new(cx, ROUND))
+        .nodes(NODES, |cx: &Context| {
+            Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
+        })
         .latency(Latency::constant(HOP_LATENCY))
 }
 

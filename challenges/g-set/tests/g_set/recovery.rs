@@ -2,15 +2,18 @@
 
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
-use g_set::{GSet, ROUND};
-use glomers::Context;
+use g_set::{ROUND, Strategy};
 
+use storage::Disks;
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| {
-        Simulation::new(seed).nodes(node_count, |cx: &Context| GSet::new(cx, ROUND))
+        Simulation::new(seed).nodes(
+            node_count,
+            Disks::default().give_to(|cx, storage| Strategy::Hardened.node(cx, storage, ROUND)),
+        )
     };
     let load = |_: &_| Load::of(workload::GSet);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[5], cluster, load);

@@ -1,12 +1,12 @@
 //! Swarm tests, in which the cluster, the network and the faults are all generated from a seed.
 
-use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
-use g_set::GSet;
+use g_set::Strategy;
 use glomers::prelude::*;
+use storage::Disks;
 
-/// Returns a swarm (a generator of random test configurations) that injects every kind of fault except kills. A killed
-/// node would lose the elements that it has not replicated yet.
+/// Returns a swarm (a generator of random test configurations).
 ///
 /// Each run lasts 20 s, and the last 5 s are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -14,7 +14,6 @@ pub(crate) fn swarm() -> Swarm {
         .nodes(1..=9)
         .latency_up_to(ms(300))
         .time_limit(secs(20), secs(5))
-        .without(&[FaultKind::Kill])
 }
 
 /// Runs `GSet` nodes in the given configuration. The interval between their gossip rounds is chosen at random.
@@ -22,7 +21,11 @@ pub(crate) fn run(config: &Configuration) -> Run {
     let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| GSet::new(cx, round))
+        .nodes(
+            config.nodes,
+            Disks::new(ms(2))
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, round)),
+        )
         .note(format_args!("{round:?}"))
         .run(config.load())
 }

@@ -19,7 +19,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 
 use crate::hardened::congestion;
-use crate::hardened::leadership::Member;
+use crate::hardened::leadership::Incarnation;
 
 /// The most bytes of a message that one entry holds. A link accepts one entry beyond its congestion limit, so larger
 /// parts would defeat that limit. Smaller ones would make polls join more messages.
@@ -40,6 +40,8 @@ pub(crate) enum Payload {
     Part(String),
     /// A large message for the key's log. Its parts are the last `part_count` entries from the same origin.
     Joined { part_count: usize },
+    /// Nothing. Once it is committed, its origin has every entry that was committed before the origin started.
+    Barrier,
 }
 
 impl Payload {
@@ -71,7 +73,7 @@ impl Payload {
         let payload_bytes = match self {
             Self::Msg(msg) => msg.to_string().len(),
             Self::Part(text) => text.len(),
-            Self::Consumed(_) | Self::Joined { .. } => size_of::<u64>(),
+            Self::Consumed(_) | Self::Joined { .. } | Self::Barrier => size_of::<u64>(),
         };
         ENTRY_OVERHEAD_BYTES + key.len() + payload_bytes
     }
@@ -84,14 +86,14 @@ pub(crate) struct Entry {
     /// The key of the log that the entry belongs to.
     pub key: Rc<str>,
     pub payload: Payload,
-    /// The member that received the request from the client.
-    pub origin: Member,
+    /// The incarnation that received the request from the client.
+    pub origin: Incarnation,
     /// The sequence number of the request. Each origin keeps a separate sequence for each shard, starting at 1.
     pub number: u64,
 }
 
 /// The wire format of an entry. To save space, it is a JSON array instead of an object.
-type WireEntry = (Rc<str>, Payload, Member, u64);
+type WireEntry = (Rc<str>, Payload, Incarnation, u64);
 
 impl From<WireEntry> for Entry {
     fn from((key, payload, origin, number): WireEntry) -> Self {
@@ -113,12 +115,12 @@ impl From<Entry> for WireEntry {
 /// Describes a newly committed entry: which request it came from, and the result of that request.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct CommittedEntry {
-    /// The node and incarnation that received the request from the client.
-    pub origin: Member,
+    /// The incarnation that received the request from the client.
+    pub origin: Incarnation,
     /// The sequence number of the request.
     pub number: u64,
     /// The offset of the message in the log of its key, or the offset that the consumer has committed. It is 0 for
-    /// a part.
+    /// a part or a barrier.
     pub offset: u64,
 }
 
@@ -128,6 +130,8 @@ pub(crate) struct Journal {
     entries: Vec<Entry>,
     /// The number of committed entries. These entries never change.
     high_water_mark: usize,
+    /// The number of entries that have not changed since the journal was last stored.
+    unchanged_len: usize,
     /// For each key, the positions in `entries` of the key's committed messages.
     logs: BTreeMap<Rc<str>, Vec<usize>>,
     /// For each key, the highest consumer offset among the committed entries.
@@ -173,15 +177,18 @@ impl Journal {
     }
 
     /// Returns the number of the latest request from `origin`, if there is one.
-    pub(super) fn latest_request(&self, origin: Member) -> Option<u64> {
+    pub(super) fn latest_request(&self, origin: Incarnation) -> Option<u64> {
         let (incarnation, number) = *self.latest_requests.get(&origin.node)?;
-        (incarnation == origin.incarnation).then_some(number)
+        (incarnation == origin.number).then_some(number)
     }
 
     /// Appends an entry only if its sequence number is the next one expected from its origin. This check keeps a
     /// retried request from being stored twice. Returns whether the entry was appended.
     pub(super) fn append_next(&mut self, entry: Entry) -> bool {
-        let Member { node, incarnation } = entry.origin;
+        let Incarnation {
+            node,
+            number: incarnation,
+        } = entry.origin;
         let next_number = match self.latest_requests.get(&node) {
             Some(&(latest_incarnation, number)) if latest_incarnation == incarnation => number + 1,
             Some(&(latest_incarnation, _)) if latest_incarnation > incarnation => return false,
@@ -210,7 +217,7 @@ impl Journal {
     fn append(&mut self, entry: Entry) {
         let origin = entry.origin;
         self.latest_requests
-            .insert(origin.node, (origin.incarnation, entry.number));
+            .insert(origin.node, (origin.number, entry.number));
         self.entries.push(entry);
     }
 
@@ -228,11 +235,17 @@ impl Journal {
             return;
         }
         self.entries.truncate(len);
+        self.unchanged_len = self.unchanged_len.min(len);
         self.latest_requests.clear();
         for Entry { origin, number, .. } in &self.entries {
             self.latest_requests
-                .insert(origin.node, (origin.incarnation, *number));
+                .insert(origin.node, (origin.number, *number));
         }
+    }
+
+    /// Returns how many entries have stayed the same since the last call.
+    pub(super) fn take_unchanged_len(&mut self) -> usize {
+        std::mem::replace(&mut self.unchanged_len, self.entries.len())
     }
 
     /// Commits the first `count` entries, or all entries if there are fewer. Returns the newly committed entries.
@@ -244,7 +257,7 @@ impl Journal {
             .map(|position| {
                 let entry = &self.entries[position];
                 let offset = match entry.payload {
-                    Payload::Part(_) => 0,
+                    Payload::Part(_) | Payload::Barrier => 0,
                     Payload::Msg(_) | Payload::Joined { .. } => {
                         let log = self.logs.entry(entry.key.clone()).or_default();
                         log.push(position);
@@ -271,7 +284,9 @@ impl Journal {
         Some(match &self.entries[position].payload {
             Payload::Msg(msg) => Cow::Borrowed(msg),
             Payload::Joined { part_count } => Cow::Owned(self.join_parts(position, *part_count)),
-            Payload::Consumed(_) | Payload::Part(_) => unreachable!("a log lists only messages"),
+            Payload::Consumed(_) | Payload::Part(_) | Payload::Barrier => {
+                unreachable!("a log lists only messages")
+            }
         })
     }
 
@@ -303,7 +318,10 @@ mod tests {
         Entry {
             key: key.into(),
             payload: Payload::Msg(number.into()),
-            origin: Member { node, incarnation },
+            origin: Incarnation {
+                node,
+                number: incarnation,
+            },
             number,
         }
     }

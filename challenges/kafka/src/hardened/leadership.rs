@@ -11,27 +11,48 @@ use glomers::prelude::*;
 
 use crate::hardened::placement;
 
-/// A member of the cluster, that is, one incarnation of a node.
-///
-/// Nodes lose their memory when they are killed. Stored data therefore belongs to an incarnation, not to a node.
+/// One run of a node's process. A leader's role and a node's pending requests end with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(usize, u64)", into = "(usize, u64)")]
+pub(crate) struct Incarnation {
+    /// The node's index in the list of all nodes.
+    pub node: usize,
+    /// How often the node has started, including this time.
+    pub number: u64,
+}
+
+impl From<(usize, u64)> for Incarnation {
+    fn from((node, number): (usize, u64)) -> Self {
+        Self { node, number }
+    }
+}
+
+impl From<Incarnation> for (usize, u64) {
+    fn from(Incarnation { node, number }: Incarnation) -> Self {
+        (node, number)
+    }
+}
+
+/// A member of the cluster, that is, a node with one of its disks. Stored entries belong to a member, so a node that
+/// restarts with its disk is the same member, and a node that has lost its disk is a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u64)", into = "(usize, u64)")]
 pub(crate) struct Member {
     /// The node's index in the list of all nodes.
     pub node: usize,
-    /// The incarnation number, starting at 1.
-    pub incarnation: u64,
+    /// The number of the first incarnation that had the disk.
+    pub since: u64,
 }
 
 impl From<(usize, u64)> for Member {
-    fn from((node, incarnation): (usize, u64)) -> Self {
-        Self { node, incarnation }
+    fn from((node, since): (usize, u64)) -> Self {
+        Self { node, since }
     }
 }
 
 impl From<Member> for (usize, u64) {
-    fn from(Member { node, incarnation }: Member) -> Self {
-        (node, incarnation)
+    fn from(Member { node, since }: Member) -> Self {
+        (node, since)
     }
 }
 
@@ -42,9 +63,9 @@ pub(crate) struct Leadership {
     pub version: u64,
     /// Incremented whenever the leader changes. Within an epoch, the leader's journal is append-only.
     pub epoch: u64,
-    /// The only member that may append new entries to the journal.
-    pub leader: Member,
-    /// The members that must store an entry before it is committed. They include the leader.
+    /// The only incarnation that may append new entries to the journal.
+    pub leader: Incarnation,
+    /// The members that must store an entry before it is committed. They include the leader's.
     pub in_sync: Vec<Member>,
 }
 
@@ -52,16 +73,15 @@ impl Leadership {
     /// Returns the initial record of a shard. Node *n* leads shard *n*, and every node is in its first incarnation.
     /// `replicas` is the number of replicas per shard.
     pub(super) fn initial(shard: usize, node_count: usize, replicas: usize) -> Self {
-        let first_incarnation = |node| Member {
-            node,
-            incarnation: 1,
-        };
         Self {
             version: 0,
             epoch: 0,
-            leader: first_incarnation(shard),
+            leader: Incarnation {
+                node: shard,
+                number: 1,
+            },
             in_sync: placement::replicas(shard, node_count, replicas)
-                .map(first_incarnation)
+                .map(|node| Member { node, since: 1 })
                 .collect(),
         }
     }
@@ -77,7 +97,7 @@ impl Leadership {
 
     /// Returns the next version of this record, which starts a new epoch under `leader`. The new leader must be an
     /// in-sync replica.
-    pub(super) fn with_new_leader(&self, leader: Member, in_sync: Vec<Member>) -> Self {
+    pub(super) fn with_new_leader(&self, leader: Incarnation, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
             epoch: self.epoch + 1,
@@ -103,44 +123,6 @@ pub(super) struct Proposal {
     pub to: Leadership,
 }
 
-/// A node's incarnation counter, as stored in lin-kv.
-#[derive(Serialize, Deserialize)]
-struct IncarnationCounter {
-    count: u64,
-    /// A random number chosen by the latest incarnation. If lin-kv's reply is lost and the node retries, this number
-    /// lets the node recognize its own write, so that it does not increment `count` twice.
-    token: u32,
-}
-
-/// Registers a new incarnation of this node in lin-kv and returns its number. Transient errors are retried without
-/// limit.
-///
-/// # Errors
-///
-/// Returns an error if lin-kv reports a non-transient error. The counter in lin-kv may have been incremented anyway.
-pub(super) async fn begin_incarnation(cx: &Context) -> Result<u64> {
-    let key = format!("kafka/incarnations/{}", cx.id());
-    let token = cx.rng().random();
-    cx.retry_patiently(Backoff::default(), async |cx| {
-        let lin_kv = cx.lin_kv();
-        let initial_counter = IncarnationCounter { count: 1, token };
-        match lin_kv.create_if_absent(&key, initial_counter).await {
-            Ok(()) => return Ok(1),
-            Err(error) if error.code == ErrorCode::PreconditionFailed => {}
-            Err(error) => return Err(error),
-        }
-        let increment = |counter: Option<IncarnationCounter>| match counter {
-            Some(counter) if counter.token == token => counter,
-            counter => IncarnationCounter {
-                count: counter.map_or(0, |counter| counter.count) + 1,
-                token,
-            },
-        };
-        Ok(lin_kv.update(&key, increment).await?.count)
-    })
-    .await
-}
-
 /// Applies a proposal in lin-kv and returns the resulting record. If `proposal.from` was still current, the result is
 /// `proposal.to`. Otherwise, the result is the newer record that lin-kv holds. In both cases the outcome is final:
 /// either the change has been made, or it never will be. Transient errors are retried without limit.
@@ -151,7 +133,7 @@ pub(super) async fn begin_incarnation(cx: &Context) -> Result<u64> {
 /// may still be made.
 pub(super) async fn propose(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let Proposal { shard, from, to } = proposal;
-    let key = format!("kafka/leadership/{shard}");
+    let key = key_of(*shard);
     cx.retry_patiently(Backoff::default(), async |cx| {
         let lin_kv = cx.lin_kv();
         let outcome = match from.version {
@@ -168,4 +150,17 @@ pub(super) async fn propose(cx: &Context, proposal: &Proposal) -> Result<Leaders
         }
     })
     .await
+}
+
+/// Stores a record in lin-kv, unless lin-kv has the same or a later one.
+pub(super) async fn restore(cx: &Context, shard: usize, record: &Leadership) -> Result<()> {
+    let latest = |stored: Option<Leadership>| match stored {
+        Some(stored) if stored.version >= record.version => stored,
+        _ => record.clone(),
+    };
+    cx.lin_kv().update(key_of(shard), latest).await.map(drop)
+}
+
+fn key_of(shard: usize) -> String {
+    format!("kafka/leadership/{shard}")
 }

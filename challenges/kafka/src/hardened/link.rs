@@ -54,6 +54,8 @@ struct SentMessage {
 pub(super) struct Link {
     /// The peer's incarnation number, which increases on every restart. It is 0 before the peer's first message.
     pub incarnation: u64,
+    /// The number of the first incarnation that had the peer's disk. It is also 0 before the peer's first message.
+    pub member_since: u64,
     /// The highest message number that this node has received from the peer.
     pub highest_received: u64,
     /// The shards for which the peer may have outdated information about the leader and the replicas.
@@ -88,6 +90,7 @@ impl Link {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             incarnation: 0,
+            member_since: 0,
             highest_received: 0,
             leaderships_to_send: BTreeSet::new(),
             quorum_delay: Duration::ZERO,
@@ -107,11 +110,9 @@ impl Link {
         }
     }
 
-    /// Resets the link after the peer has restarted and lost its state. `incarnation` is the peer's new incarnation
-    /// number.
-    pub(super) fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
+    /// Resets the link after the peer has restarted.
+    pub(super) fn reset(&mut self, now: Instant) {
         *self = Self {
-            incarnation,
             latest_number: self.latest_number,
             round_trip: self.round_trip,
             ..Self::new(now)

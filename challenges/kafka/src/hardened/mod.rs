@@ -1,6 +1,6 @@
 //! The hardened (fault-tolerant) solution. A client's message is committed only after all in-sync replicas of its
-//! shard have stored it, and so is a consumer's offset. By default, both survive the crash of any minority of the
-//! nodes. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
+//! shard have it on their disks, and so is a consumer's offset. Both survive the crash of all nodes, and by default the
+//! loss of any minority of the disks. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
 //!
 //! The lesson's second page, `challenges/kafka/FAILOVER.md`, builds the same design in one file. Read that first.
 //!
@@ -15,7 +15,9 @@
 //! | idea | what happens | where |
 //! |---|---|---|
 //! | replication | The leader commits what all in-sync replicas have. | `raise_high_water_mark` in `shard/leader.rs` |
-//! | restart | The node gets a new incarnation, and starts empty. | `begin_incarnation` in `leadership.rs` |
+//! | durability | Nothing leaves a node before its changes are on disk. | `flush_output` in this file |
+//! | restart | The node gets a new incarnation, and is a follower with its stored journals. | `replay` in `shard/durable.rs` |
+//! | lost disk | The node is a new member. | `register` in `registration.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
 //! | | Each leader drops the old member, and lets the new one join. | `review_in_sync` in `broker/membership.rs` |
 //! | slow node | A peer lags if it is much slower than a quorum. | `review_peers` in `broker/detector.rs` |
@@ -31,14 +33,14 @@
 //!
 //! | term | meaning |
 //! |---|---|
-//! | broker | A node's logic: a state machine without I/O. [`Kafka`] connects it to timers, the network and lin-kv. |
+//! | broker | A node's logic: a state machine without I/O. [`Kafka`] connects it to timers, the disk, the network and lin-kv. |
 //! | batch | A message between two nodes. It carries everything that is pending for its receiver. |
 //! | shard | A group of keys that have the same leader. Kafka calls it a partition. |
 //! | journal | The replicated sequence of a shard's messages and consumer offsets, for all of its keys. |
 //! | high-water mark | The number of committed entries in a journal. |
 //! | tail | The entries above the high-water mark. A takeover may truncate them. |
 //! | incarnation | One run of a node's process. Incarnations are numbered from 1, and 0 means "not known yet". |
-//! | member | A node in one incarnation. A restart loses all data, so it makes a node a different member. |
+//! | member | A node with one of its disks. A node that has lost its disk is a different member. |
 //! | in-sync replica | A member that must store each entry before it is committed. Only such a member can become leader. |
 //! | leadership record | The value in lin-kv that names a shard's leader and its in-sync replicas. |
 //! | version, epoch | The number of changes to a leadership record, and the number of changes of its leader. |
@@ -51,8 +53,9 @@
 //! |---|---|---|
 //! | suspected | An acknowledgement is 300 ms overdue. | Requests that need the member are held back. |
 //! | lagging | It takes longer than the lag limit to answer. | It is dropped or deposed. It may still have its data. |
-//! | restarted | Its node has a later incarnation. | It is dropped or deposed, and its data is lost. |
-//! | prompt | It is neither lagging nor restarted. | It may lead, and be in sync if it has caught up. |
+//! | restarted | Its node has a later incarnation. | It is deposed, and may take over again. |
+//! | lost | Its node has a later disk. | It is dropped. |
+//! | prompt | It is neither lagging nor lost. | It may lead, and be in sync if it has caught up. |
 //! | steady | It has not lagged for 5 s. | It may join a shard that could commit without it. |
 //!
 //! # Reading order
@@ -63,7 +66,8 @@
 //! 4. `shard`: replication, on the leader and on the followers;
 //! 5. `link`, `window` and `congestion`: batching, round trips, and the limits on data in flight;
 //! 6. `broker`: the state machine that combines one node's shards with its links to other nodes;
-//! 7. this file: the node's I/O.
+//! 7. `records` and `registration`: what a node stores, and how it learns who it is;
+//! 8. this file: the node's I/O.
 
 pub(crate) mod broker;
 mod congestion;
@@ -71,6 +75,8 @@ pub(crate) mod journal;
 pub(crate) mod leadership;
 pub(crate) mod link;
 pub(crate) mod placement;
+mod records;
+pub(crate) mod registration;
 pub(crate) mod requests;
 pub(crate) mod settings;
 pub(crate) mod shard;
@@ -85,12 +91,15 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use glomers::prelude::*;
+use storage::{Disk, RecordLog, StartMode};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Payload;
+use crate::hardened::records::Record;
+use crate::hardened::registration::{DiskHistory, Registration};
 use crate::hardened::throttle::Throttle;
 use crate::hardened::wire::Batch;
 
@@ -108,8 +117,7 @@ const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// A request from a client or from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
-pub enum Request {
+pub(crate) enum Request {
     Send {
         key: Rc<str>,
         msg: Value,
@@ -130,8 +138,7 @@ pub enum Request {
 /// The replies to clients.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
-pub enum Reply {
+pub(crate) enum Reply {
     SendOk {
         offset: u64,
     },
@@ -151,11 +158,10 @@ enum Message<'a> {
 }
 
 /// A node of the cluster. It performs the I/O for its broker.
-pub struct Kafka {
+pub(crate) struct Kafka {
     broker: RefCell<Broker>,
-    /// Whether this incarnation has been registered and the broker has started. Until then, the node sends nothing to
-    /// its peers.
-    is_started: Cell<bool>,
+    log: RecordLog<Record>,
+    disk_history: DiskHistory,
     /// Notified when the broker has started.
     start_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
@@ -168,12 +174,8 @@ pub struct Kafka {
 }
 
 impl Kafka {
-    /// Creates a node with empty logs.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error unless [`Settings::min_in_sync`] is between 1 and the number of replicas.
-    pub fn new(cx: &Context, settings: Settings) -> Result<Self> {
+    /// Creates a node with the journals on its disk.
+    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, settings: Settings) -> Result<Self> {
         let nodes = cx.nodes();
         settings
             .check(nodes.len())
@@ -183,21 +185,33 @@ impl Kafka {
             .position(|node| **node == *cx.id())
             .expect("the node list contains this node");
         let mut broker = Broker::new(own_index, nodes.len(), settings);
-        let now = Instant::now();
         let is_single_node = nodes.len() == 1;
-        if is_single_node {
-            // In a one-node cluster, the node skips the registration and always runs as incarnation 1.
-            broker.start(1, now);
+        if is_single_node && disk.start_mode() == StartMode::Rejoin {
+            return Err(Error::crash(
+                "this node has lost its data directory, and its cluster has no other node: refusing to start, since \
+                 offsets would be reused",
+            ));
         }
-        Ok(Self {
+        let (log, disk_history) = records::recover(cx, disk, &mut broker)?;
+        let node = Self {
             broker: RefCell::new(broker),
-            is_started: Cell::new(is_single_node),
+            log,
+            disk_history,
             start_signal: Notify::new(),
             timer_signal: Notify::new(),
             timer_deadline: Cell::new(None),
             proposal_signal: Notify::new(),
-            report_throttle: RefCell::new(Throttle::new(now)),
-        })
+            report_throttle: RefCell::new(Throttle::new(Instant::now())),
+        };
+        if is_single_node {
+            // Without peers, the disk alone can number the incarnations.
+            let last = disk_history.last_registration;
+            node.start_broker(
+                last.map_or(Registration::with_new_disk(1), Registration::restarted),
+                cx,
+            );
+        }
+        Ok(node)
     }
 
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
@@ -224,13 +238,30 @@ impl Kafka {
         Ok(Reply::CommitOffsetsOk)
     }
 
-    fn list_committed_offsets(&self, keys: Vec<Rc<str>>) -> Reply {
+    /// A restarted node first catches up with the keys' shards, because a consumer that is given no offset, or an old one,
+    /// processes messages again.
+    async fn list_committed_offsets(&self, keys: Vec<Rc<str>>, cx: &Context) -> Result<Reply> {
+        let unavailable = || {
+            Error::temporarily_unavailable(
+                "this node has just started, and may lack offsets that were committed",
+            )
+        };
+        timeout(LEADER_WAIT_TIMEOUT, self.wait_for_start())
+            .await
+            .map_err(|_| unavailable())?;
+        let unconfirmed = self.broker.borrow().keys_of_unconfirmed_shards(&keys);
+        if !unconfirmed.is_empty() {
+            let barriers = unconfirmed.into_iter().map(|key| (key, Payload::Barrier));
+            self.write(barriers.collect(), cx)
+                .await
+                .map_err(|_| unavailable())?;
+        }
         let broker = self.broker.borrow();
         let offsets = keys
             .into_iter()
             .filter_map(|key| broker.committed_offset(&key).map(|offset| (key, offset)))
             .collect();
-        Reply::ListCommittedOffsetsOk { offsets }
+        Ok(Reply::ListCommittedOffsetsOk { offsets })
     }
 
     /// Appends entries to the journals of their keys, and returns their offsets once all are committed. A definite
@@ -280,14 +311,20 @@ impl Kafka {
         })
     }
 
-    /// Sends every batch that is due. Also wakes the timer task and the proposal task if they have new work.
+    /// Stores the broker's changes, and sends every batch that is due once they are durable. Also wakes the timer task and
+    /// the proposal task if they have new work.
     fn flush_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         let now = Instant::now();
+        for change in broker.take_changes() {
+            self.log.append(&Record::Shard(change));
+        }
         for (node, mut batch) in broker.take_due_batches(now) {
             // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
             batch.word = cx.is_watched().then(|| batch.describe());
-            cx.send(&cx.nodes()[node], &Message::Batch(&batch));
+            let cx = cx.clone();
+            self.log
+                .after_sync(move || cx.send(&cx.nodes()[node], &Message::Batch(&batch)));
         }
         for event in broker.take_events() {
             cx.log(&event.describe(cx.nodes()));
@@ -308,17 +345,31 @@ impl Kafka {
     /// Waits until the other nodes are running. Then registers this incarnation and starts the broker.
     async fn start(&self, cx: &Context) {
         cx.wait_for_cluster().await;
-        let incarnation = loop {
-            match leadership::begin_incarnation(cx).await {
-                Ok(incarnation) => break incarnation,
+        // lin-kv must not learn the ID of a disk that could still forget it.
+        self.log.sync().await;
+        let records = self.broker.borrow().records();
+        let registration = loop {
+            match registration::register(cx, self.disk_history, &records).await {
+                Ok(registration) => break registration,
                 Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
             }
             sleep(REGISTRATION_RETRY_DELAY).await;
         };
-        self.broker.borrow_mut().start(incarnation, Instant::now());
-        self.is_started.set(true);
+        self.start_broker(registration, cx);
+    }
+
+    fn start_broker(&self, registration: Registration, cx: &Context) {
+        self.log.append(&Record::Registration(registration));
+        self.broker.borrow_mut().start(registration, Instant::now());
         self.start_signal.notify_waiters();
         self.flush_output(cx);
+    }
+
+    async fn wait_for_start(&self) {
+        // No other task can run between the check and the start of the wait, so the notification cannot be missed.
+        if !self.broker.borrow().is_started() {
+            self.start_signal.notified().await;
+        }
     }
 
     /// Fires the broker's timers.
@@ -345,6 +396,7 @@ impl Kafka {
                 let Some(proposal) = self.broker.borrow_mut().take_proposal() else {
                     break;
                 };
+                self.log.sync().await;
                 let outcome = leadership::propose(cx, &proposal).await;
                 let mut broker = self.broker.borrow_mut();
                 let now = Instant::now();
@@ -363,10 +415,7 @@ impl Kafka {
     }
 
     async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
-        // No other task can run between the check and the start of the wait, so the notification cannot be missed.
-        if !self.is_started.get() {
-            self.start_signal.notified().await;
-        }
+        self.wait_for_start().await;
         let sender = cx
             .nodes()
             .iter()
@@ -384,18 +433,21 @@ impl Node for Kafka {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        Ok(Some(match request {
+        let reply = match request {
             Request::Send { key, msg } => self.send(key, msg, cx).await?,
             Request::Poll { offsets } => Reply::PollOk {
                 msgs: self.broker.borrow().poll(&offsets),
             },
             Request::CommitOffsets { offsets } => self.commit_offsets(offsets, cx).await?,
-            Request::ListCommittedOffsets { keys } => self.list_committed_offsets(keys),
+            Request::ListCommittedOffsets { keys } => self.list_committed_offsets(keys, cx).await?,
             Request::Batch(batch) => {
                 self.receive(*batch, cx).await?;
                 return Ok(None);
             }
-        }))
+        };
+        // A client must not learn of an entry or a commit that a crash could still erase.
+        self.log.sync().await;
+        Ok(Some(reply))
     }
 
     async fn background(&self, cx: &Context) {

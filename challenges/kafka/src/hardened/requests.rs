@@ -77,6 +77,11 @@ impl Requests {
         self.held.is_empty() && self.in_flight.is_empty()
     }
 
+    /// Returns whether any request of this incarnation has been committed.
+    pub(super) fn has_answered_any(&self) -> bool {
+        self.answered_count > 0
+    }
+
     /// Returns whether any requests are held.
     pub(super) fn has_held_requests(&self) -> bool {
         !self.held.is_empty()

@@ -9,15 +9,15 @@ pub struct Settings {
     /// acknowledged. The other nodes receive the message later, so that they can serve polls too.
     ///
     /// A shard can fail over only while one of its in-sync replicas is left. `None` means one more than the largest
-    /// minority, and at least 3. With a lower number, the crash of `replicas` nodes can lose messages.
+    /// minority, and at least 3. With a lower number, the loss of `replicas` disks can lose messages.
     ///
-    /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Killing the leader can then
-    /// lose the message.
+    /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Its shard is then unavailable
+    /// while the leader is down, and is lost with the leader's disk.
     pub replicas: Option<usize>,
     /// The minimum number of in-sync replicas, including the leader, from 1 to `replicas`. Failures can leave fewer than
     /// `replicas` nodes in sync, and the leader stops committing if their number falls below this minimum.
     ///
-    /// `None` means one more than the largest minority, and at least 2, so that either node of two may crash. That
+    /// `None` means one more than the largest minority, and at least 2, so that either of two disks may be lost. That
     /// default never exceeds `replicas`.
     pub min_in_sync: Option<usize>,
     /// The maximum delay that batching may add to a `send` or a `commit_offsets`. The request and its reply share this

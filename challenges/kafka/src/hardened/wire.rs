@@ -19,9 +19,12 @@ pub(super) type ByShard<T> = Vec<(usize, T)>;
 /// One message between two nodes. It carries all the data that the sender has queued for the receiver.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Batch {
+pub(crate) struct Batch {
     /// The sender's incarnation number, which increases on every restart.
     pub(super) incarnation: u64,
+    /// How many earlier incarnations have had the sender's disk.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) restarts_with_disk: u64,
     /// The receiver's incarnation number, or 0 if the sender does not know it. The receiver ignores a message that is
     /// addressed to one of its earlier incarnations.
     pub(super) to_incarnation: u64,
@@ -52,6 +55,10 @@ pub struct Batch {
     /// A short label for this message. Eddy, the test harness, shows the label in its visualizations.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub(super) word: Option<String>,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl Batch {

@@ -8,6 +8,7 @@ use glomers::Context;
 use kafka::{Settings, Strategy};
 
 use crate::analysis;
+use storage::Storage;
 use test_support::attack::{
     Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
 };
@@ -15,14 +16,17 @@ use test_support::attack::{
 /// Returns a swarm, which is a generator of random test configurations. The request rate is low, which keeps the runs
 /// cheap. The configurations never kill nodes, because the nodes do not persist their state.
 fn swarm() -> Swarm {
-    crate::swarm::swarm().rate(20.0..=60.0)
+    // The lesson's programs keep their data in memory.
+    crate::swarm::swarm()
+        .rate(20.0..=60.0)
+        .without(&[FaultKind::Kill])
 }
 
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Settings::default())
+            strategy.node(cx, Storage::volatile(), Settings::default())
         })
         .run(config.load())
 }

@@ -10,8 +10,10 @@ use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
 use test_support::recovery::Bounds;
 
-fn challenge() -> Challenge {
-    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Settings::default()));
+pub(crate) fn challenge() -> Challenge {
+    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
+        strategy.node(cx, storage, Settings::default())
+    });
     Challenge {
         simple_limits: Some(|_| Limits {
             max_latency: Duration::MAX,

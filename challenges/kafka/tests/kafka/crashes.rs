@@ -8,8 +8,9 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::workload;
 use glomers::Context;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
+use storage::Storage;
 use test_support::conditions::crash;
 use test_support::controlled_node::ControlledNode;
 
@@ -107,7 +108,7 @@ fn with_a_minimum_of_two_replicas_two_nodes_acknowledge_a_send_and_lose_it() {
         min_in_sync: Some(2),
         ..Settings::default()
     };
-    let make_node = move |cx: &Context| Kafka::new(cx, settings);
+    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
     let cluster = Simulation::new(1).nodes(5, make_node);
     let run = run(cluster, two_of_five_go_on_alone_and_crash());
     let acks = messages(&run, "send_ok");
@@ -205,7 +206,8 @@ fn replicas_that_cannot_reach_each_other_settle_on_one_leader() {
 /// The leader claims to have committed a request that n1 has never made.
 #[test]
 fn node_that_finds_a_broken_invariant_stops() {
-    let make_node = |cx: &Context| Kafka::new(cx, Settings::default());
+    let make_node =
+        |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Settings::default());
     let mut n1 = ControlledNode::start("n1", &["n0", "n1"], make_node).expect("the node starts");
     n1.send("n0", json!({"type": "batch", "incarnation": 1}));
     let registration = n1.next_body().expect("the node registers");

@@ -7,7 +7,8 @@ use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
+use storage::Storage;
 
 use crate::analysis;
 
@@ -27,7 +28,8 @@ fn logs_stay_consistent_under_every_schedule() {
             budget: Duration::ZERO,
             ..Settings::default()
         };
-        let make_node = move |cx: &Context| Kafka::new(cx, settings);
+        let make_node =
+            move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
         let load = Load::of(workload::Kafka)
             .client(0, [r#"send [[:send "k" 1]]"#])
             .client(1, [r#"assign ["k"]"#, "poll [[:poll]]"]);

@@ -11,11 +11,12 @@ use eddy_harness::steering::Schedule;
 use glomers::AnyNode;
 use glomers::prelude::*;
 use kafka::{Settings, Strategy};
+use storage::Storage;
 
 use super::{assert_all_ok, load, node_of, requests};
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Failover.node(cx, Settings::default())
+    Strategy::Failover.node(cx, Storage::volatile(), Settings::default())
 }
 
 fn three_nodes(seed: Seed) -> Simulation {
@@ -194,7 +195,7 @@ fn random_faults_and_the_crash_of_a_minority_lose_nothing() {
     let swarm = crate::swarm::swarm()
         .rate(20.0..=60.0)
         .latency_up_to(ms(50))
-        .without(&[FaultKind::Duplication]);
+        .without(&[FaultKind::Duplication, FaultKind::Kill]);
     swarm.for_each(6, |config| {
         let kill_at = ms(config.rng().random_range(0..12_000));
         let kill = Kill::of(Target::Minority).between(kill_at, kill_at + ms(300));

@@ -4,6 +4,7 @@
 mod adversary;
 mod claims;
 mod crashes;
+mod durability;
 mod every_order;
 mod failover;
 mod failover_rules;
@@ -12,6 +13,7 @@ mod official;
 mod options;
 mod recovery;
 mod restart;
+mod restart_with_disk;
 mod simple;
 mod steps;
 mod swarm;
@@ -21,18 +23,27 @@ use std::time::Duration;
 use eddy_harness::check::log::LogAnalysis;
 use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Load, Run, Simulation, secs};
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
+use storage::{Disks, Storage};
 
-/// Returns a cluster with default settings.
+/// Returns a cluster with default settings, whose nodes lose their disks in every crash.
 fn cluster(seed: Seed, node_count: usize) -> Simulation {
     cluster_with(Settings::default(), seed, node_count)
 }
 
 fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
-    Simulation::new(seed).nodes(node_count, move |cx: &Context| Kafka::new(cx, settings))
+    Simulation::new(seed).nodes(node_count, move |cx: &Context| {
+        Strategy::Hardened.node(cx, Storage::volatile(), settings)
+    })
+}
+
+/// Returns a cluster whose nodes keep their disks.
+fn cluster_with_disks(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
+    let make_node = move |cx: &Context, storage| Strategy::Hardened.node(cx, storage, settings);
+    Simulation::new(seed).nodes(node_count, Disks::new(ms(1)).give_to(make_node))
 }
 
 /// Returns settings with a replication factor of 1, so the leader acknowledges a message without waiting for a

@@ -4,7 +4,8 @@ use std::process::{Command, Output};
 
 use eddy_harness::tools::time_limit;
 use glomers::Context;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 fn run_kafka(args: &[&str]) -> Output {
@@ -59,7 +60,7 @@ fn minimum_above_the_number_of_replicas_fails_at_init() {
         min_in_sync: Some(3),
         ..Settings::default()
     };
-    let make_node = move |cx: &Context| Kafka::new(cx, settings);
+    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
     let error = ControlledNode::start("n0", &["n0", "n1"], make_node).err();
     let expected =
         "--min-in-sync is 3, but must be between 1 and the number of replicas, which is 2";

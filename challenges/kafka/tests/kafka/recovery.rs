@@ -3,13 +3,21 @@
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, ms, secs};
 use eddy_harness::workload;
+use kafka::Settings;
 
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    let cluster = |seed, &node_count: &usize| crate::cluster(seed, node_count);
-    assert_recovers(&Bounds::WITH_LEADER, &[3, 5, 7], cluster, |_| {
+    let cluster = |seed, &(node_count, keeps_disks): &(usize, bool)| {
+        if keeps_disks {
+            crate::cluster_with_disks(Settings::default(), seed, node_count)
+        } else {
+            crate::cluster(seed, node_count)
+        }
+    };
+    let cases = [3, 5, 7].map(|node_count| [(node_count, true), (node_count, false)]);
+    assert_recovers(&Bounds::WITH_LEADER, &cases.concat(), cluster, |_| {
         Load::of(workload::Kafka)
     });
 }

@@ -15,6 +15,7 @@ use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 use super::{Outcomes, analysis, load, requests};
@@ -24,7 +25,7 @@ use super::{Outcomes, analysis, load, requests};
 fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| {
-            strategy.node(cx, Settings::default())
+            strategy.node(cx, Storage::volatile(), Settings::default())
         })
         .latency(Latency::constant(ms(1)))
 }
@@ -94,7 +95,7 @@ fn warnings(
 #[test]
 fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
     for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
-        let warnings = warnings(move |cx| step.node(cx, Settings::default()));
+        let warnings = warnings(move |cx| step.node(cx, Storage::volatile(), Settings::default()));
         assert!(warnings.is_empty(), "{step:?}: {warnings:?}");
     }
 }
@@ -146,7 +147,8 @@ fn message_with_an_integer_beyond_64_bits_is_refused() {
     ];
     for step in steps {
         for (msg, is_refused) in cases {
-            let make_node = move |cx: &Context| step.node(cx, Settings::default());
+            let make_node =
+                move |cx: &Context| step.node(cx, Storage::volatile(), Settings::default());
             let mut node = ControlledNode::start("n0", &["n0"], make_node).unwrap();
             let body = format!(r#"{{"type": "send", "msg_id": 1, "key": "a", "msg": {msg}}}"#);
             node.deliver(format!(r#"{{"src": "c1", "dest": "n0", "body": {body}}}"#));

@@ -1,13 +1,13 @@
 //! Swarm tests, in which the cluster, the load and the faults are all generated from a seed.
 
-use eddy_harness::nemesis::{Fault, Kill};
-use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
-use kafka::{Kafka, Settings};
+use kafka::{Settings, Strategy};
+use storage::Disks;
 
-/// Returns a *swarm*: a generator of random test configurations. The random faults exclude kills, because the solution
-/// tolerates only the crash of a minority. Instead, [`run`] kills exactly one node.
+/// Returns a *swarm*: a generator of random test configurations.
 ///
 /// Each run lasts 20 s, and the last 6 s are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -17,17 +17,21 @@ pub(crate) fn swarm() -> Swarm {
         .rate(50.0..=300.0)
         .latency_up_to(ms(20))
         .time_limit(secs(20), secs(6))
-        .without(&[FaultKind::Kill])
 }
 
-/// Runs the solution in the given configuration. One node is killed at a random time, and restarts a second later.
+/// Runs the solution in the given configuration. Besides its faults, all nodes are killed at a random time, and restart a
+/// second later.
 pub(crate) fn run(config: &Configuration) -> Run {
     let settings = Settings::default();
     let kill_at = ms(config.rng().random_range(0..12_000));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| Kafka::new(cx, settings))
-        .nemesis(Kill::one().between(kill_at, kill_at + secs(1)))
+        .nodes(
+            config.nodes,
+            Disks::new(ms(2))
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, settings)),
+        )
+        .nemesis(Kill::of(Target::All).between(kill_at, kill_at + secs(1)))
         .run(config.load())
 }
 
@@ -37,7 +41,7 @@ fn random_faults_cause_no_loss_or_duplicates() {
     swarm().for_each(10, |config| {
         let run = run(config);
         run.assert_valid();
-        assert_eq!(run.kills(), 1);
+        assert!(run.kills() >= config.nodes);
     });
 }
 

@@ -17,7 +17,8 @@ use std::cell::{Cell, RefCell};
 use std::io;
 
 use glomers::prelude::*;
-use raft::{Admission, Command, Disk, Outbound, Record, Recovered, Wal};
+use raft::{Admission, Command, Outbound, Record, Recovered, Wal};
+use storage::Disk;
 use tokio::sync::Notify;
 
 pub use timing::Timing;
@@ -123,13 +124,19 @@ impl Lease {
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn new(cx: &Context, disk: impl Disk, timing: Timing, clock: Clock) -> Result<Self> {
+    pub fn new(
+        cx: &Context,
+        disk: impl Into<Box<dyn Disk>>,
+        timing: Timing,
+        clock: Clock,
+    ) -> Result<Self> {
+        let disk = disk.into();
         let start_mode = disk.start_mode();
         let Recovered {
             wal,
             persistent,
             warning,
-        } = Wal::recover::<NoCommand>(Box::new(disk), MAX_LOG_BYTES)?;
+        } = Wal::recover::<NoCommand>(disk, MAX_LOG_BYTES)?;
         if let Some(warning) = warning {
             cx.log(&warning);
         }

@@ -3,13 +3,12 @@
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use leader_election::{Clock, Strategy, Timing};
-use raft_test_support::claims::steps_with_disks;
-use test_support::claims::{Challenge, Limits, large_clusters};
+use test_support::claims::{Challenge, Limits, Step, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let steps = steps_with_disks(|strategy: Strategy, cx, disk| {
-        strategy.node(cx, || Ok(disk), Timing::default(), Clock::at_rate(1.0))
+    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
+        strategy.node(cx, storage, Timing::default(), Clock::at_rate(1.0))
     });
     Challenge {
         simple_limits: Some(limits),

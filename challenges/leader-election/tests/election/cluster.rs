@@ -17,8 +17,8 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::{self, LeaderElectionAnalysis};
 use glomers::{AnyNode, Context, Node, Result};
 use leader_election::{Clock, Lease, Timing};
-use raft::Disks;
 use serde_json::json;
+use storage::Disks;
 
 use self::programs::{step1_first_live, step2_bully, step3_majority};
 pub(crate) use leader_election::Strategy;

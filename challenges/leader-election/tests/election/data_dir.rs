@@ -1,23 +1,15 @@
 //! Tests of the data directory: corruption, compatibility with earlier releases, and locking.
 
-use std::time::Duration;
-
 use glomers::{AnyNode, Context, Result};
-use leader_election::{Clock, Lease, Timing};
-use raft::FileDisk;
+use leader_election::{Clock, Strategy, Timing};
 use serde_json::json;
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
+use storage::Storage;
 
-fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
-    let timing = Timing::of_lease(Duration::from_secs(1));
-    Ok(AnyNode::new(Lease::new(
-        cx,
-        disk,
-        timing,
-        Clock::at_rate(1.0),
-    )?))
+fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, storage, Timing::default(), Clock::at_rate(1.0))
 }
 
 /// The test uses a data directory that an earlier release wrote. The directory contains a vote in term 1. The node

@@ -5,12 +5,12 @@ use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
 use glomers::{Context, Result};
 use leader_election::{Clock, Lease, Timing};
-use raft::{Disks, MemoryDisk};
 
 use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Lease> {

@@ -10,8 +10,8 @@ use eddy_harness::simulation::{Configuration, FaultKind, Run, Simulation, ms, se
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context, Result};
 use leader_election::{Clock, Strategy, Timing};
-use raft::MemoryDisk;
 use serde_json::{Value, json};
+use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
 use test_support::controlled_node::ControlledNode;
 
@@ -19,8 +19,12 @@ use crate::cluster::{LATENCY, analysis, load};
 use crate::swarm::swarm;
 
 fn node(cx: &Context) -> Result<AnyNode> {
-    let no_disk = || -> Result<MemoryDisk> { panic!("the one-file solution needs no disk") };
-    Strategy::Simple.node(cx, no_disk, Timing::default(), Clock::at_rate(1.0))
+    Strategy::Simple.node(
+        cx,
+        Storage::volatile(),
+        Timing::default(),
+        Clock::at_rate(1.0),
+    )
 }
 
 /// Runs a configuration with wall clocks that are as wrong as the solution allows.

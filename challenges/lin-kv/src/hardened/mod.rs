@@ -10,7 +10,8 @@ mod registers;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Disk, ExactJson, Message, Options, Replica};
+use raft::{ExactJson, Message, Options, Replica};
+use storage::Disk;
 
 use crate::hardened::registers::{Change, Registers};
 
@@ -60,7 +61,7 @@ impl LinKv {
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
         Ok(Self(Replica::new(cx, disk, options)?))
     }
 

@@ -8,7 +8,7 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use lin_kv::LinKv;
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{LATENCY, answered_fraction, load, options};
 

@@ -6,16 +6,17 @@ use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy, Watched};
-use raft::{Disks, StartMode};
-use raft_test_support::claims::steps_with_disks;
 use serde_json::json;
+use storage::{Disks, StartMode};
 use test_support::claims::maelstrom_options::is_acceptable;
-use test_support::claims::{Challenge, Limits, Options, Step, WriteAndRead, large_clusters};
+use test_support::claims::{
+    Challenge, Limits, Options, Step, WriteAndRead, crashes, large_clusters,
+};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let mut steps = steps_with_disks(|strategy: Strategy, cx, disk| {
-        strategy.node(cx, || Ok(disk), raft_options())
+    let mut steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
+        strategy.node(cx, storage, raft_options())
     });
     steps.push(Step::new("no-term-check", |cx| {
         AnyNode::new(Watched::without_term_check(cx))
@@ -85,4 +86,12 @@ fn cluster_that_waits_for_all_nodes_is_rejected_and_the_default_is_not() {
         rejected_count += usize::from(!is_acceptable(&solution, &options, &run));
     }
     assert!(rejected_count >= 3, "{rejected_count} runs were rejected");
+}
+
+#[test]
+#[ignore = "slow"]
+fn mutant_that_replies_before_it_writes_is_caught() {
+    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
+        Strategy::Hardened.node(cx, storage, raft_options())
+    });
 }

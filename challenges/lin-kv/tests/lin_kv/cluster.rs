@@ -15,7 +15,8 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::{Context, Result};
 use lin_kv::{LinKv, REQUEST_TIMEOUT};
-use raft::{Disks, Options};
+use raft::Options;
+use storage::Disks;
 
 /// The one-way latency of a message.
 pub(crate) const LATENCY: Duration = ms(10);

@@ -6,15 +6,15 @@ use eddy_harness::simulation::{Load, Simulation, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use lin_kv::Strategy;
-use raft::{Disks, FileDisk};
 use serde_json::json;
 
 use crate::cluster::{node_factory, operations, options};
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
+use storage::{Disks, Storage};
 
-fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, || Ok(disk), options())
+fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, storage, options())
 }
 
 /// `assert_no_silent_data_loss` corrupts the files in various ways. After each corruption, the node must either return

@@ -4,7 +4,7 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
 use glomers::prelude::{Cell, Context, json};
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{node_factory, options};
 

@@ -14,8 +14,8 @@ use eddy_harness::nemesis::{
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
 use lin_kv::REQUEST_TIMEOUT;
-use raft::Disks;
 use rand::seq::SliceRandom;
+use storage::Disks;
 use tokio::time::sleep;
 
 use crate::cluster::{

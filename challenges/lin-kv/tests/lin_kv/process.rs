@@ -1,62 +1,67 @@
 //! Runs the `lin-kv` binary as a child process and talks to it over stdin and stdout, as a test harness does.
 
-use std::io::{BufRead, BufReader, Write};
+use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use eddy_harness::tools::time_limit::TimeLimit;
+use serde_json::{Value, json};
+use test_support::durability::{LinKv, Process};
 
-/// Runs the binary as a one-node cluster, and sends it `init` followed by the given requests. Returns all replies.
-/// Index 0 holds the reply to `init`.
-///
-/// Each request is a JSON object without its enclosing braces. If `data_dir` is given, the node stores its log there.
-fn run(data_dir: Option<&Path>, requests: &[&str]) -> Vec<String> {
+/// Starts the binary with `variable` set to `dir`.
+fn start(variable: &str, dir: &Path, lin_kv: &LinKv) -> Process {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
-    command.stdin(Stdio::piped()).stdout(Stdio::piped());
-    command.stderr(Stdio::null()).env_remove("EDDY_DATA_DIR");
     // The first request must wait for the node to elect itself. That takes at least 200 ms, and longer on a busy
     // machine, so use a long timeout (60 s).
-    command.args(["--request-timeout", "60000"]);
-    if let Some(data_dir) = data_dir {
-        command.env("EDDY_DATA_DIR", data_dir);
-    }
-    let mut node = command.spawn().expect("the binary starts");
-    // This guard kills the process if it hangs.
-    let _time_limit = TimeLimit::of(&node);
-    let mut input = node.stdin.take().expect("its input is a pipe");
-    let mut output = BufReader::new(node.stdout.take().expect("its output is a pipe")).lines();
-    let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#;
-    let mut replies = Vec::new();
-    for (msg_id, body) in [init].iter().chain(requests).enumerate() {
-        let body = format!(r#"{{"msg_id":{msg_id},{body}}}"#);
-        writeln!(input, r#"{{"src":"c1","dest":"n1","body":{body}}}"#)
-            .expect("the node reads its input");
-        let reply = output.next().expect("the node answers");
-        replies.push(reply.expect("the reply is UTF-8"));
-    }
-    drop(input);
-    assert!(node.wait().expect("the node exits").success());
-    replies
+    command
+        .args(["--request-timeout", "60000"])
+        .env(variable, dir);
+    Process::start(command, lin_kv.clone()).expect("the node starts")
 }
 
-const WRITE_REQUEST: &str = r#""type":"write","key":1,"value":5"#;
-const READ_REQUEST: &str = r#""type":"read","key":1"#;
+fn write(mut node: Process) {
+    let reply = node.call(json!({"type": "write", "key": 1, "value": 5}));
+    assert_eq!(reply.expect("the node answers")["type"], "write_ok");
+}
 
-/// Maelstrom can run several tests in a row (`--test-count 2`), and those tests must be independent. A new process must
-/// therefore not see what the previous process wrote.
+fn read(node: &mut Process) -> Option<Value> {
+    node.call(json!({"type": "read", "key": 1}))
+}
+
+/// Maelstrom can run several tests in a row (`--test-count 2`), and those tests must be independent.
 #[test]
-fn process_without_data_dir_starts_with_an_empty_log() {
-    assert!(run(None, &[WRITE_REQUEST])[1].contains("write_ok"));
-    let read_reply = &run(None, &[READ_REQUEST])[1];
+fn process_without_data_dir_recovers_only_the_log_of_its_own_test() {
+    let temp = tempfile::tempdir().expect("a temporary directory");
+    let start = |lin_kv: &LinKv| start("TMPDIR", temp.path(), lin_kv);
+    let first_test = LinKv::default();
+    write(start(&first_test));
     // Error code 20 means that the key does not exist.
-    assert!(read_reply.contains(r#""code":20"#), "{read_reply}");
+    assert_eq!(read(&mut start(&LinKv::default())).unwrap()["code"], 20);
+    assert_eq!(read(&mut start(&first_test)).unwrap()["value"], 5);
+}
+
+/// The node learns of the loss at its first restart, and must still know of it at the second.
+#[test]
+fn only_node_stops_if_its_temporary_directory_has_vanished() {
+    let temp = tempfile::tempdir().expect("a temporary directory");
+    let lin_kv = LinKv::default();
+    write(start("TMPDIR", temp.path(), &lin_kv));
+    fs::remove_dir_all(temp.path()).expect("it is writable");
+    fs::create_dir(temp.path()).expect("it is writable");
+    for _ in 0..2 {
+        let mut node = start("TMPDIR", temp.path(), &lin_kv);
+        assert_eq!(read(&mut node), None);
+        let (code, log) = node.wait_for_exit();
+        assert!(code == Some(1) && log.contains("has no data"), "{log}");
+    }
 }
 
 #[test]
 fn restarted_process_recovers_its_log_from_data_dir() {
     let temp = tempfile::tempdir().expect("a temporary directory");
-    let data_dir = temp.path().join("node-data/n1");
-    assert!(run(Some(&data_dir), &[WRITE_REQUEST])[1].contains("write_ok"));
-    let read_reply = &run(Some(&data_dir), &[READ_REQUEST])[1];
-    assert!(read_reply.contains(r#""value":5"#), "{read_reply}");
+    let data_dir = temp.path().join("node-data/n0");
+    let lin_kv = LinKv::default();
+    let start = || start("EDDY_DATA_DIR", &data_dir, &lin_kv);
+    write(start());
+    assert_eq!(read(&mut start()).unwrap()["value"], 5);
+    assert_eq!(lin_kv.request_count(), 0);
 }

@@ -10,7 +10,7 @@ use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::Context;
 use lin_kv::Strategy;
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, is_answered, load, node_of, operations, options};
 
@@ -54,7 +54,7 @@ fn run(strategy: Strategy, seed: Seed, latency: Duration, schedule: &str) -> Run
         .latency(Latency::constant(latency))
         .commands(Schedule::parse(schedule, &names).expect("the schedule is valid"))
         .nodes(names.len(), move |cx: &Context| {
-            let disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+            let disk = disks.open(cx.id(), &mut cx.rng()).into();
             strategy.node(cx, disk, options())
         })
         .run(load(names.len()).time_limit(secs(12)))

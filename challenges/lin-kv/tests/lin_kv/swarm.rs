@@ -4,9 +4,10 @@ use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
-use raft::{Disks, Options};
+use raft::Options;
 
 use raft_test_support::disk_loss::DiskLoss;
+use storage::Disks;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub(crate) fn swarm() -> Swarm {
@@ -34,8 +35,8 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
     );
     let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let open_disk = || Ok(node_disk_loss.open(cx, &disks));
-        strategy.node(cx, open_disk, options.clone())
+        let disk = node_disk_loss.open(cx, &disks);
+        strategy.node(cx, disk.into(), options.clone())
     };
     let simulation = disk_loss
         .simulation(config)

@@ -6,7 +6,7 @@
 
 use glomers::{Context, Link, Seams, serve};
 use lin_kv::LinKv;
-use raft::Disks;
+use storage::Disks;
 use tokio::task::LocalSet;
 
 use crate::cluster::options;

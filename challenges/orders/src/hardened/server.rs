@@ -1,7 +1,7 @@
 //! Receives a node's messages, and starts its background tasks.
 
 use glomers::prelude::*;
-use raft::Disk;
+use storage::Disk;
 
 use crate::Options;
 use crate::hardened::archive::Files;
@@ -36,7 +36,7 @@ impl Server {
     /// Returns an error if the disk is unreadable or corrupt.
     pub(crate) fn new(
         cx: &Context,
-        disk: impl Disk,
+        disk: Box<dyn Disk>,
         files: impl Files,
         options: &Options,
         commit: Commit,

@@ -4,8 +4,8 @@ use eddy_harness::simulation::{ms, secs};
 use glomers::Context;
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
-use raft::{Disks, StartMode};
 use serde_json::{Value, json};
+use storage::{Disks, StartMode};
 use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::SYNC_TIME;
@@ -36,7 +36,7 @@ fn leader_that_learns_of_a_second_leader_stops() {
             ..Options::default()
         };
         let files = MemoryFiles::new(SYNC_TIME).of(cx.id());
-        Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
+        Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
     };
     let mut n1 = ControlledNode::start("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
     let raft = |term: &Value, rpc: Value| json!({"type": "raft", "packets": [[0, {"term": term, "rpc": rpc}]]});

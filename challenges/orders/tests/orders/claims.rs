@@ -6,18 +6,22 @@ use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
-use raft::Disks;
-use raft_test_support::claims::{SYNC_TIME, open_disk};
 use serde_json::json;
-use test_support::claims::{Challenge, Limits, Step, WriteAndRead};
+use storage::{Disks, Storage};
+use test_support::claims::{Challenge, Limits, SYNC_TIME, Step, WriteAndRead, crashes};
 
 fn challenge() -> Challenge {
     let steps = Step::all_with(|strategy: Strategy| {
         let disks = Disks::new(SYNC_TIME);
         let files = MemoryFiles::new(SYNC_TIME);
         Rc::new(move |cx| {
-            let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
-            strategy.node(cx, open_storage, &Options::default())
+            let node_files = files.of(cx.id());
+            strategy.node(
+                cx,
+                Storage::from(&disks),
+                |_| node_files,
+                &Options::default(),
+            )
         })
     });
     Challenge {
@@ -53,3 +57,12 @@ test_support::claim_tests!(
         FailsOver
     ]
 );
+
+#[test]
+#[ignore = "slow"]
+fn mutant_that_replies_before_it_writes_is_caught() {
+    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
+        let files = MemoryFiles::default().of(cx.id());
+        Strategy::Hardened.node(cx, storage, |_| files, &Options::default())
+    });
+}

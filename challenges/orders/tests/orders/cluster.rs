@@ -11,7 +11,7 @@ use glomers::{AnyNode, Context, Result};
 use orders::Options;
 pub(crate) use orders::Strategy;
 use orders::archive::MemoryFiles;
-use raft::Disks;
+use storage::Disks;
 
 /// The latency of a message.
 pub(crate) const LATENCY: Duration = ms(10);
@@ -36,8 +36,9 @@ pub(crate) fn node_factory_with_files(
     files: MemoryFiles,
 ) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     move |cx: &Context| {
-        let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
-        strategy.node(cx, storage, &options)
+        let disk = disks.open(cx.id(), &mut cx.rng());
+        let node_files = files.of(cx.id());
+        strategy.node(cx, disk.into(), |_| node_files, &options)
     }
 }
 

@@ -9,7 +9,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use orders::{Options, Ring};
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 

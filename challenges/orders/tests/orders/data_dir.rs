@@ -9,19 +9,18 @@
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
 use orders::{Options, Strategy};
-use raft::FileDisk;
 use serde_json::{Value, json};
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
+use storage::Storage;
 
-fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn single_shard_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
     let options = Options {
         shards: 1,
         ..Options::default()
     };
-    let archive_dir = Directory::new(disk.dir());
-    Strategy::Hardened.node(cx, || Ok((disk, archive_dir)), &options)
+    Strategy::Hardened.node(cx, storage, Directory::beside, &options)
 }
 
 fn status_and_stock_requests() -> [Value; 2] {
@@ -85,9 +84,8 @@ fn second_process_exits_if_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_orders"));
 }
 
-fn eight_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
-    let archive_dir = Directory::new(disk.dir());
-    Strategy::Hardened.node(cx, || Ok((disk, archive_dir)), &Options::default())
+fn eight_shard_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, storage, Directory::beside, &Options::default())
 }
 
 fn restock(id: &str, quantity: u64) -> Value {

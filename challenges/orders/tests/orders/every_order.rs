@@ -4,7 +4,7 @@ use eddy_harness::simulation::explore::{Order as Schedule, Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
 use orders::Options;
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{Strategy, node_factory};
 

@@ -4,8 +4,8 @@
 use eddy_harness::simulation::ms;
 use orders::shop::Shard;
 use orders::{Options, Strategy};
-use raft::Disks;
 use serde_json::{Value, json};
+use storage::Disks;
 use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::node_factory;

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use eddy_harness::seed::Seed;
 use orders::shop::{Command, Shard, ShardId};
-use raft::{Disks, Record, Wal};
+use raft::{Record, Wal};
 use serde::Deserialize;
+use storage::Disks;
 
 /// A summary of what the log holds for one shard: a snapshot and Raft entries.
 #[derive(Debug, Default)]

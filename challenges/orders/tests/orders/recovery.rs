@@ -7,7 +7,6 @@ use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
-use raft::{Disks, MemoryDisk};
 use tokio::time::sleep;
 
 use crate::cluster::cluster_with_size;
@@ -15,13 +14,14 @@ use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<AnyNode> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
     // old orders, so start with an empty set of archive files.
-    let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
-    Strategy::Hardened.node(cx, storage, &Options::default())
+    let files = MemoryFiles::default().of(cx.id());
+    Strategy::Hardened.node(cx, disk.into(), |_| files, &Options::default())
 }
 
 fn load() -> Load {
@@ -64,7 +64,7 @@ fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
                 ..Options::default()
             };
             let files = MemoryFiles::default().of(cx.id());
-            Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
+            Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
         };
         let run = Simulation::new(seed)
             .nodes(3, make_node)
@@ -92,7 +92,7 @@ fn spare_that_the_quorum_needs_recovers_from_disk_loss() {
                 ..Options::default()
             };
             let files = MemoryFiles::default().of(cx.id());
-            Strategy::Hardened.node(cx, || Ok((disk, files)), &options)
+            Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
         };
         let run = Simulation::new(seed)
             .nodes(2, make_node)

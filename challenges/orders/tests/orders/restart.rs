@@ -2,7 +2,7 @@
 
 use eddy_harness::simulation::Simulation;
 use orders::Options;
-use raft::Disks;
+use storage::Disks;
 
 use crate::cluster::{SYNC_TIME, Strategy, load, node_factory};
 use crate::on_disk::{ShardSummary, read_log};

@@ -5,18 +5,21 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, secs};
 use glomers::{AnyNode, Context, Result};
-use orders::archive::Directory;
+use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
-use raft::MemoryDisk;
 use serde_json::{Value, json};
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::{LATENCY, load};
 
 fn node(cx: &Context) -> Result<AnyNode> {
-    let no_storage =
-        || -> Result<(MemoryDisk, Directory)> { panic!("the one-file solution needs no disk") };
-    Strategy::Simple.node(cx, no_storage, &Options::default())
+    Strategy::Simple.node(
+        cx,
+        Storage::volatile(),
+        |_| MemoryFiles::default().of(""),
+        &Options::default(),
+    )
 }
 
 fn cluster() -> Simulation {

@@ -7,11 +7,11 @@ use eddy_harness::workload::{self, OrdersAnalysis};
 use glomers::Context;
 use orders::Options;
 use orders::archive::MemoryFiles;
-use raft::Disks;
 use rand::RngExt;
 
 use crate::cluster::{SYNC_TIME, Strategy};
 use raft_test_support::disk_loss::DiskLoss;
+use storage::Disks;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -66,11 +66,9 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
         disk_loss.clone()
     };
     let make_node = move |cx: &Context| {
-        let storage = || {
-            let disk = node_disk_loss.open(cx, &disks);
-            Ok((disk, files.of(&node_disk_loss.disk_name(cx))))
-        };
-        strategy.node(cx, storage, &options)
+        let disk = node_disk_loss.open(cx, &disks);
+        let node_files = files.of(&node_disk_loss.disk_name(cx));
+        strategy.node(cx, disk.into(), |_| node_files, &options)
     };
     let simulation = disk_loss
         .simulation(config)

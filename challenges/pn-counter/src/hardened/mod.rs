@@ -7,11 +7,13 @@
 //! therefore do no harm.
 //!
 //! The [`dissemination`] crate spreads the totals in periodic gossip rounds. One node acts as a hub and relays them.
+//! The crate also writes the totals to the node's disk.
 
 use std::collections::BTreeMap;
 
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
+use storage::Disk;
 
 /// The sum of the additions that one origin has accepted.
 ///
@@ -20,9 +22,9 @@ use glomers::prelude::*;
 /// identified by its sequence number, which the `dissemination` crate assigns.
 ///
 /// A total has 128 bits, so that 64-bit additions cannot overflow it.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Total(i128);
+pub(crate) struct Total(i128);
 
 impl Item for Total {
     type Key = ();
@@ -41,7 +43,7 @@ pub const ROUND: Duration = Duration::from_millis(400);
 /// A request from a client or from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     /// Adds to the counter.
     Add {
         /// The amount to add. A negative amount subtracts.
@@ -53,10 +55,10 @@ pub enum Request {
     Gossip(Gossip<Total>),
 }
 
-/// A reply to a client or to another node.
+/// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     /// This node has added the amount. The other nodes receive it asynchronously.
     AddOk {},
     /// This node's current value of the counter.
@@ -64,46 +66,50 @@ pub enum Reply {
         /// The sum of all additions that this node has seen.
         value: i128,
     },
-    /// Acknowledges a message from another node, if that node expects a reply.
-    GossipOk {},
 }
 
 /// A node that holds a replica of the counter, and replies to clients without waiting for other nodes.
-pub struct PnCounter {
-    own_total: Cell<i128>,
-    /// The latest totals of all other origins, including earlier incarnations of this node.
-    other_totals: RefCell<BTreeMap<Origin, Total>>,
+pub(crate) struct PnCounter {
+    /// The latest total of each origin.
+    totals: RefCell<BTreeMap<Origin, Total>>,
     dissemination: Dissemination<Total>,
 }
 
 impl PnCounter {
-    /// Creates a node whose counter starts at 0, and which replicates its total once per `round`.
-    pub fn new(cx: &Context, round: Duration) -> Self {
-        Self {
-            own_total: Cell::new(0),
-            other_totals: RefCell::default(),
-            dissemination: Dissemination::new(cx, Windows::every(round)),
-        }
+    /// Creates a node with the totals on its disk. It replicates its own total once per `round`.
+    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+        let mut totals = BTreeMap::new();
+        let restore = |origin, total| _ = totals.insert(origin, total);
+        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        Ok(Self {
+            totals: RefCell::new(totals),
+            dissemination,
+        })
     }
 
     fn add(&self, delta: i64) {
-        let total = self.own_total.get() + i128::from(delta);
-        if total != self.own_total.replace(total) {
-            self.dissemination.publish(Total(total));
+        if delta == 0 {
+            return;
         }
+        let mut totals = self.totals.borrow_mut();
+        let total = totals.entry(self.dissemination.origin()).or_default();
+        total.0 += i128::from(delta);
+        self.dissemination.publish(*total);
     }
 
     fn value(&self) -> i128 {
-        let other_totals = self.other_totals.borrow();
-        let others: i128 = other_totals.values().map(|Total(total)| total).sum();
-        self.own_total.get() + others
+        self.totals
+            .borrow()
+            .values()
+            .map(|Total(total)| total)
+            .sum()
     }
 
     /// Returns the counter's value and one total per node, for display. If a node has restarted, the totals of its
     /// incarnations are added up.
     fn displayed_state(&self, cx: &Context) -> Value {
-        let mut totals = BTreeMap::from([(cx.id(), self.own_total.get())]);
-        for (origin, Total(total)) in &*self.other_totals.borrow() {
+        let mut totals = BTreeMap::from([(cx.id(), 0)]);
+        for (origin, Total(total)) in &*self.totals.borrow() {
             *totals.entry(&*cx.nodes()[origin.node]).or_default() += total;
         }
         // Show a large sum as a string, because `json!` panics on an integer of more than 64 bits.
@@ -118,25 +124,30 @@ impl PnCounter {
 
 impl Node for PnCounter {
     type Request = Request;
-    type Reply = Reply;
+    /// Gossip from other nodes needs no reply.
+    type Reply = Option<Reply>;
 
-    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let reply = match request {
             Request::Add { delta } => {
                 self.add(delta);
-                Reply::AddOk {}
+                Some(Reply::AddOk {})
             }
-            Request::Read => Reply::ReadOk {
+            Request::Read => Some(Reply::ReadOk {
                 value: self.value(),
-            },
+            }),
             Request::Gossip(gossip) => {
                 cx.refuse_clients()?;
                 let new_totals = self.dissemination.handle(cx.sender(), gossip);
-                self.other_totals.borrow_mut().extend(new_totals);
-                Reply::GossipOk {}
+                self.totals.borrow_mut().extend(new_totals);
+                None
             }
         };
         cx.show(|| self.displayed_state(cx));
+        if reply.is_some() {
+            // A client must not learn of an addition that a crash could still erase.
+            self.dissemination.sync().await;
+        }
         Ok(reply)
     }
 

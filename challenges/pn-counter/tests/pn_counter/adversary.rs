@@ -2,23 +2,29 @@
 //! nemesis that watches the traffic and attacks the node that looks most like a leader, even in a leaderless protocol
 //! like this one.
 
-use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 use pn_counter::{ROUND, Strategy};
 
+use storage::Storage;
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
 /// protocol has no elections to wait for.
 fn swarm() -> Swarm {
     // Clients send requests for 6 s, and the last second is free of faults.
-    crate::swarm::swarm().time_limit(secs(6), secs(1))
+    // The lesson's programs keep their data in memory.
+    crate::swarm::swarm()
+        .time_limit(secs(6), secs(1))
+        .without(&[FaultKind::Kill])
 }
 
 fn run_step(config: &Configuration, step: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| step.node(cx, ROUND))
+        .nodes(config.nodes, move |cx: &Context| {
+            step.node(cx, Storage::volatile(), ROUND)
+        })
         .run(config.load())
 }
 

@@ -6,8 +6,9 @@ use serde_json::json;
 use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
 
-fn challenge() -> Challenge {
-    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
+pub(crate) fn challenge() -> Challenge {
+    let steps =
+        Step::all_with_disks(|strategy: Strategy, cx, storage| strategy.node(cx, storage, ROUND));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "add", "delta": number}),
@@ -25,6 +26,7 @@ test_support::claim_tests!(
         HasWrites,
         RepliesWithIntegers,
         SendsPeerRequests,
+        SurvivesCrashes,
         BreaksUnderCrashes,
         FailsOver,
         RepliesFromMemory

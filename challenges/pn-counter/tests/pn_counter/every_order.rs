@@ -4,7 +4,8 @@ use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
-use pn_counter::{PnCounter, ROUND};
+use pn_counter::{ROUND, Strategy};
+use storage::Storage;
 
 #[test]
 #[ignore = "an exhaustive search"]
@@ -27,7 +28,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
         // The nodes gossip at the fixed interval `ROUND`.
-        let make_node = |cx: &Context| PnCounter::new(cx, ROUND);
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), ROUND);
         let load = Load::of(workload::PnCounter)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

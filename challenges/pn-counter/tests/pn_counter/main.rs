@@ -2,6 +2,7 @@
 
 mod adversary;
 mod claims;
+mod durability;
 mod every_order;
 mod options;
 mod overflow;
@@ -18,13 +19,16 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use pn_counter::{PnCounter, ROUND};
+use pn_counter::{ROUND, Strategy};
+use storage::Storage;
 use sums::{NODES, assert_kill_loses_only_recent_adds, assert_reads_are_recent};
 
 /// Creates a five-node cluster with a network latency of 100 ms.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
-        .nodes(NODES, |cx: &Context| PnCounter::new(cx, ROUND))
+        .nodes(NODES, |cx: &Context| {
+            Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
+        })
         .latency(Latency::constant(ms(100)))
 }
 

@@ -5,6 +5,7 @@ use eddy_harness::simulation::ms;
 use pn_counter::{ROUND, Strategy};
 use serde_json::{Value, json};
 
+use storage::Storage;
 use test_support::controlled_node::ControlledNode;
 
 /// Sends a client's request and returns the body of the reply. Discards any messages that the node sends before the
@@ -42,7 +43,7 @@ fn exchange_messages(a: &mut ControlledNode, b: &mut ControlledNode) {
 #[test]
 fn sum_beyond_64_bits_is_exact_in_every_strategy() {
     for &strategy in Strategy::value_variants() {
-        let make_node = move |cx: &_| strategy.node(cx, ROUND);
+        let make_node = move |cx: &_| strategy.node(cx, Storage::volatile(), ROUND);
         let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
         add(&mut node, i64::MAX);
         add(&mut node, 1);
@@ -54,7 +55,7 @@ fn sum_beyond_64_bits_is_exact_in_every_strategy() {
 fn total_beyond_64_bits_reaches_a_peer_exactly_in_every_strategy() {
     for &strategy in Strategy::value_variants() {
         let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
-            let make_node = move |cx: &_| strategy.node(cx, ROUND);
+            let make_node = move |cx: &_| strategy.node(cx, Storage::volatile(), ROUND);
             ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
         });
         for _ in 0..3 {

@@ -1,19 +1,18 @@
 //! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
 
-use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
-use pn_counter::PnCounter;
+use pn_counter::Strategy;
+use storage::Disks;
 
-/// Returns a *swarm*, a generator of random test configurations. The configurations include every kind of fault except
-/// killing a node. A killed node would lose the `add` operations that it has not replicated yet.
+/// Returns a *swarm*, a generator of random test configurations.
 pub(crate) fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)
         .latency_up_to(ms(300))
         // Clients send requests for 20 s, and the last 5 s are free of faults.
         .time_limit(secs(20), secs(5))
-        .without(&[FaultKind::Kill])
 }
 
 /// Runs `PnCounter` nodes in the given configuration, with a random interval between gossip rounds.
@@ -21,7 +20,11 @@ pub(crate) fn run(config: &Configuration) -> Run {
     let round = ms(config.rng().random_range(1..1000));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| PnCounter::new(cx, round))
+        .nodes(
+            config.nodes,
+            Disks::new(ms(2))
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, round)),
+        )
         .note(format_args!("{round:?}"))
         .run(config.load())
 }

@@ -42,12 +42,6 @@ pub(super) const WRONG_CLUSTER_ADVICE: &str = "This node stops, and keeps its da
     directory. To replace its data with that of the other nodes, move its directory away and restart it with \
     `--start rejoin`";
 
-pub(super) fn had_earlier_disk(sender: &NodeId) -> String {
-    format!(
-        "{sender} remembers an earlier disk of this node, so this node recovers its data from the others"
-    )
-}
-
 pub(super) fn missing_note_warning(sender: &NodeId) -> String {
     format!(
         "the first pre-vote of {sender} has no admission note, so a lost disk may not be replaced safely. Upgrade \

@@ -6,14 +6,12 @@
 //! the loss, because its disk is also empty on its very first start. It therefore stays out of Raft until it is
 //! *admitted* in one of two ways:
 //!
-//! - As a *founder*, a server that has never made a promise. Either the operator says so ([`StartMode::Found`]), or all
-//!   other servers report that no election has begun, or the server assumes so until another server contradicts it
-//!   ([`StartMode::Optimistic`]). A founder is an ordinary Raft server.
+//! - As a *founder*, a server that has never made a promise. Either its start mode says so ([`StartMode::Found`]), or all
+//!   other servers report that no election has begun. A founder is an ordinary Raft server.
 //! - As a replacement. The other servers' reports give it a [`Floor`], which keeps it from contradicting a vote or an
 //!   acknowledgment that it has forgotten.
 //!
-//! Module [`roll_call`] collects the reports, and module [`cluster_id`] identifies a cluster by its founders. Module
-//! [`first_election`] gives an existing cluster the time to contradict an optimistic founder.
+//! Module [`roll_call`] collects the reports, and module [`cluster_id`] identifies a cluster by its founders.
 //!
 //! [`Admission`] is a filter between a server and the network. It drops some of the server's messages, which is safe
 //! because Raft tolerates message loss. The filters of different servers exchange [`Note`]s, which are attached to the
@@ -21,23 +19,21 @@
 
 mod cluster_id;
 mod diagnosis;
-mod first_election;
 mod note;
 mod participant;
 mod roll_call;
-mod start_mode;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::marker::PhantomData;
 use std::time::Duration;
 
 use glomers::NodeId;
+use storage::StartMode;
 
-use self::first_election::HeldReplies;
 pub use self::note::{Note, Report};
 pub use self::participant::{Participant, Purpose};
 use self::roll_call::RollCall;
-pub use self::start_mode::StartMode;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::Voters;
 
@@ -87,7 +83,7 @@ pub struct Admission<S: Participant> {
     /// Diagnostic messages for the driver to print.
     log_messages: VecDeque<String>,
     failure: Option<String>,
-    held_replies: HeldReplies<S>,
+    server_type: PhantomData<S>,
 }
 
 impl<S: Participant> Admission<S> {
@@ -125,7 +121,6 @@ impl<S: Participant> Admission<S> {
             },
         });
         let mut admission = Self {
-            held_replies: HeldReplies::new(&id, initial_voters),
             id,
             initial_voters: initial_voters.into(),
             is_catching_up: state.floor().is_some_and(|floor| report.log < floor.log),
@@ -141,6 +136,7 @@ impl<S: Participant> Admission<S> {
             logged_reason: None,
             log_messages: VecDeque::new(),
             failure: None,
+            server_type: PhantomData,
         };
         if is_unlisted_founder {
             admission.become_founder();
@@ -156,11 +152,9 @@ impl<S: Participant> Admission<S> {
         self.start_mode = mode;
         match mode {
             StartMode::Infer => {}
-            // This mode is a default, so it overrules nothing that the disk has stored.
-            StartMode::Optimistic if self.state.status != Status::New => {}
             _ if self.is_admitted() => self.log(diagnosis::START_MODE_IS_UNUSED),
             _ if self.is_lone_founder() => self.state.status = Status::New,
-            StartMode::Found | StartMode::Optimistic if self.initial_voters.contains(&self.id) => {
+            StartMode::Found if self.initial_voters.contains(&self.id) => {
                 self.become_founder();
             }
             // A server that is not an initial voter can only join a running cluster, whatever the mode.
@@ -237,10 +231,6 @@ impl<S: Participant> Admission<S> {
         }
         match (self.state.floor(), purpose) {
             (None, _) => self.roll_call.record_sender(from),
-            (Some(_), Purpose::PreVoteReply) if self.assumes_new_cluster(server) => {
-                let due_at = now + self.interval * INTERVALS_FOR_SILENT_SERVERS;
-                self.held_replies.hold(from.clone(), packet, due_at);
-            }
             (Some(floor), _) if floor.allows(purpose) => server.step(now, from, packet),
             // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. But if this server's
             // own log has reached `floor.log`, the server will reject the pre-vote by itself, so delivery is safe. The
@@ -263,24 +253,15 @@ impl<S: Participant> Admission<S> {
         let floor = self.state.floor();
         let has_all_data = floor.is_some_and(|floor| server.report().log >= floor.log);
         server.allow_elections(has_all_data);
-        if self.assumes_new_cluster(server) {
-            self.held_replies.release(server, now);
-        } else {
-            self.held_replies.discard();
-        }
         if has_all_data && std::mem::take(&mut self.is_catching_up) {
             self.log(diagnosis::JOINED);
         }
         self.log_changed_reason();
     }
 
-    /// Returns the time at which the next roll call or a delayed message is due, or `None` if there is neither.
+    /// Returns the time at which the next roll call is due, or `None` if the server has been admitted.
     pub fn deadline(&self) -> Option<Duration> {
-        if self.is_admitted() {
-            self.held_replies.due_at()
-        } else {
-            Some(self.roll_call.due_at())
-        }
+        (!self.is_admitted()).then(|| self.roll_call.due_at())
     }
 
     /// Filters the messages in the server's output, and adds any roll calls and responses that are due.
@@ -328,18 +309,6 @@ impl<S: Participant> Admission<S> {
         messages.into_iter().filter_map(to_outbound).collect()
     }
 
-    /// Returns whether the server is an optimistic founder that has no entries and knows of no cluster. Its term does not
-    /// matter, because any pre-vote can raise it, even that of a replacement which does not know its cluster's ID yet.
-    fn assumes_new_cluster(&self, server: &S) -> bool {
-        let Status::Member { founders, floor } = &self.state.status else {
-            return false;
-        };
-        self.start_mode == StartMode::Optimistic
-            && *floor == Floor::default()
-            && server.report().log == LogEnd::default()
-            && !self.is_cluster(founders)
-    }
-
     /// Returns whether these founders are a quorum. Fewer are not a cluster yet.
     fn is_cluster(&self, founders: &Founders) -> bool {
         cluster_id::founder_count(founders) > self.initial_voters.len() / 2
@@ -353,31 +322,20 @@ impl<S: Participant> Admission<S> {
         their_founders: Founders,
         purpose: Purpose,
     ) -> bool {
-        let assumes_new_cluster = self.assumes_new_cluster(server);
-        // A late founder adopts the cluster's ID at once. Otherwise it would accept the votes of servers that the
-        // cluster remembers, and that have restarted empty.
-        let has_found_cluster = assumes_new_cluster && self.is_cluster(&their_founders);
         let Status::Member { founders, floor } = &mut self.state.status else {
             return true;
         };
         let is_false_founder =
             *floor == Floor::default() && cluster_id::has_replacement(&their_founders, &self.id);
         if is_false_founder || cluster_id::differ(founders, &their_founders) {
-            if assumes_new_cluster {
-                // The cluster is not new after all. The server has no entries, so it can begin again with a roll call,
-                // which covers any vote that it has cast as it covers those of a lost disk.
-                self.state.status = Status::New;
-                self.log(diagnosis::had_earlier_disk(from));
-            } else {
-                let founders = founders.clone();
-                self.handle_foreign_message(server, from, founders, &their_founders, purpose);
-            }
+            let founders = founders.clone();
+            self.handle_foreign_message(server, from, founders, &their_founders, purpose);
             return false;
         }
         self.foreign_servers.remove(from);
         // A founder counts once it has taken part in another server's election or in a leader's term. Until then, its
         // replacement could still become a founder, and the two disks would contradict each other.
-        if has_found_cluster || matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
+        if matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
             let known_count = cluster_id::founder_count(founders);
             founders.extend(their_founders);
             if cluster_id::founder_count(founders) > known_count {
@@ -468,7 +426,7 @@ impl<S: Participant> Admission<S> {
     /// Returns whether the server is to found a cluster as its only voter. Other founders learn of an existing cluster
     /// when they ask for votes. This one needs no vote, so it holds a roll call first.
     fn is_lone_founder(&self) -> bool {
-        matches!(self.start_mode, StartMode::Found | StartMode::Optimistic)
+        self.start_mode == StartMode::Found
             && *self.initial_voters == *std::slice::from_ref(&self.id)
     }
 

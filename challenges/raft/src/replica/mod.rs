@@ -22,6 +22,7 @@ use glomers::{Context, Error, NodeId, Result};
 use rand::RngExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use storage::Disk;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -30,7 +31,6 @@ use self::clients::{Attempt, PendingCommands, PendingReads, ProcessId};
 use self::leader_watch::LeaderWatch;
 use self::replicated::ReplicatedState;
 use crate::admission::{Admission, Outbound};
-use crate::disk::Disk;
 use crate::envelope::Envelope;
 use crate::message::{Packet, Snapshot};
 use crate::persistent::Record;
@@ -128,9 +128,10 @@ impl<M: StateMachine> Replica<M> {
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
+        let disk = disk.into();
         let start_mode = disk.start_mode();
-        let recovered = Wal::recover(Box::new(disk), options.log_bytes_min)?;
+        let recovered = Wal::recover(disk, options.log_bytes_min)?;
         let Recovered {
             wal,
             persistent,

@@ -9,7 +9,8 @@
 
 use std::time::Duration;
 
-use raft::{Config, Note, Participant, Rpc, StartMode};
+use raft::{Config, Note, Participant, Rpc};
+use storage::StartMode;
 
 use crate::cluster::{Cluster, TimedCluster};
 
@@ -194,12 +195,7 @@ fn later_term_of_a_non_voter_does_not_block_a_replacement() {
 /// An empty server 0 takes itself for the only voter, so it needs no message to win an election.
 #[test]
 fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() {
-    for start_mode in [
-        StartMode::Infer,
-        StartMode::Rejoin,
-        StartMode::Found,
-        StartMode::Optimistic,
-    ] {
+    for start_mode in [StartMode::Infer, StartMode::Rejoin, StartMode::Found] {
         let mut sim = TimedCluster::new(3, Config::default());
         sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
         sim.run(300, THREE_SERVERS);
@@ -214,7 +210,7 @@ fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() 
         sim.cluster.lose_disk(0);
         sim.restart(0, start_mode);
         // A founder ignores silent servers after a while, so it has to hear from one.
-        if matches!(start_mode, StartMode::Found | StartMode::Optimistic) {
+        if start_mode == StartMode::Found {
             sim.run(50, &[0, 1]);
         }
         sim.run(2000, &[1, 2]);

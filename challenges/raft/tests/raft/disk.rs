@@ -5,10 +5,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::Error;
-use raft::{Command, Disk, Disks, Entry, FileDisk, Index, Record, Recovered, Snapshot, Term, Wal};
+use raft::{Command, Entry, Index, LOG_FORMAT, Record, Recovered, Snapshot, Term, Wal};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
+use storage::{Disk, Disks, FileDisk};
 use test_support::seeds::{has_default_seeds, seeds};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -241,7 +242,7 @@ fn corruption_in_a_rewritten_last_frame_is_rejected() {
 #[test]
 fn file_disk_persists_appends_and_rewrites() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let open = || recover(FileDisk::open(dir.path(), "n1").expect("a file"));
+    let open = || recover(FileDisk::open(dir.path(), "n1", LOG_FORMAT).expect("a file"));
     block_on(async {
         let mut wal = open().expect("an empty file").wal;
         wal.write(vec![vote(1), entry(1, 1)])

@@ -9,7 +9,8 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use glomers::Error;
-use raft::{FileDisk, Wal};
+use raft::{LOG_FORMAT, Wal};
+use storage::FileDisk;
 use tempfile::TempDir;
 
 use crate::disk::block_on;
@@ -45,7 +46,7 @@ impl TestDir {
     }
 
     fn recover(&self) -> Result<(Wal, Vec<u64>), Error> {
-        let disk = FileDisk::open(self.0.path(), "n0")?;
+        let disk = FileDisk::open(self.0.path(), "n0", LOG_FORMAT)?;
         let mut records = Vec::new();
         let (wal, _) = Wal::scan(Box::new(disk), |record| records.push(record))?.open(0)?;
         Ok((wal, records))
@@ -146,7 +147,7 @@ fn directory_stays_locked_after_a_rewrite() {
     let dir = TestDir::new();
     let (mut wal, _) = dir.recover().expect("a new directory");
     block_on(wal.rewrite(vec![1])).expect("it is writable");
-    let error = FileDisk::open(dir.0.path(), "n0").err();
+    let error = FileDisk::open(dir.0.path(), "n0", LOG_FORMAT).err();
     assert_eq!(error.map(|e| e.kind()), Some(ErrorKind::ResourceBusy));
     drop(wal);
     assert_eq!(dir.recover().expect("the lock is released").1, [1]);

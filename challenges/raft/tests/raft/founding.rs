@@ -1,6 +1,7 @@
 //! Scripted tests of how a cluster is founded. `admission.rs` explains the notation.
 
-use raft::{Config, Rpc, StartMode};
+use raft::{Config, Rpc};
+use storage::StartMode;
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
 use crate::cluster::{Cluster, TimedCluster};
@@ -68,13 +69,11 @@ fn late_founder_takes_the_place_of_a_failed_one() {
 
 #[test]
 fn only_initial_voter_founds_a_cluster_although_the_other_servers_are_silent() {
-    for start_mode in [StartMode::Found, StartMode::Optimistic] {
-        let mut sim = TimedCluster::new(3, Config::default());
-        sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
-        sim.restart(0, start_mode);
-        sim.run(2000, &[0]);
-        assert_eq!(sim.leader(), Some(0));
-    }
+    let mut sim = TimedCluster::new(3, Config::default());
+    sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
+    sim.restart(0, StartMode::Found);
+    sim.run(2000, &[0]);
+    assert_eq!(sim.leader(), Some(0));
 }
 
 /// Server 0 dies during the first election, and only server 4 has received its request for a vote.

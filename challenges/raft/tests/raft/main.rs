@@ -11,7 +11,6 @@ mod founding;
 mod live;
 mod local_snapshots;
 mod one_server;
-mod optimistic;
 mod quiet;
 mod replica;
 mod restarts;

@@ -8,11 +8,12 @@ use std::task::Poll;
 use std::time::Duration;
 
 use glomers::{Context, Link, Seams, serve};
-use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Options, Replica, StartMode};
+use raft::{Options, Replica};
 use serde_json::{Value, json};
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
+use storage::{Disk, DiskWriteFuture, Disks, MemoryDisk, StartMode};
 use test_support::controlled_node::ControlledNode;
 
 use crate::live::node::ListNode;

@@ -1,4 +1,4 @@
-//! Searches the ways in which nodes without `--data-dir` can restart. The tests assert the rows of the README's table.
+//! Searches the ways in which nodes without `--data-dir` can restart, with their disks or without.
 //! A *survivor* is a node that does not restart.
 
 use std::ops::RangeInclusive;
@@ -27,6 +27,13 @@ const MAX_STALL: Duration = ms(800);
 /// Longer than any run.
 const FOREVER: Duration = secs(3600);
 
+/// What happens to the disk of a node that restarts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Disk {
+    Kept,
+    Lost,
+}
+
 /// Starts `nodes`, and waits until they serve.
 async fn start_cluster(cluster: &LiveCluster, nodes: &[usize]) {
     for &node in nodes {
@@ -52,17 +59,22 @@ async fn start_and_choose(
 }
 
 /// Restarts `nodes`. In a third of the runs, then restarts some of them again.
-async fn restart_once_or_twice(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
-    restart(cluster, rng, nodes).await;
+async fn restart_once_or_twice(
+    cluster: &LiveCluster,
+    rng: &mut ChaCha8Rng,
+    nodes: &[usize],
+    disk: Disk,
+) {
+    restart(cluster, rng, nodes, disk).await;
     if rng.random_ratio(1, 3) {
         let count = rng.random_range(1..=nodes.len());
-        restart(cluster, rng, &nodes[..count]).await;
+        restart(cluster, rng, &nodes[..count], disk).await;
     }
 }
 
 /// Kills and starts each of `nodes` at random times, so that their outages overlap in any order. Some links of a
 /// starting node stall.
-async fn restart(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
+async fn restart(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize], disk: Disk) {
     let delays = Duration::ZERO..=ms(rng.random_range(0..=3000));
     let mut restarts = Vec::new();
     for &node in nodes {
@@ -83,6 +95,9 @@ async fn restart(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
         restarts.push(spawn_local(async move {
             sleep(uptime).await;
             cluster.kill(node);
+            if disk == Disk::Lost {
+                cluster.lose_disk(node);
+            }
             sleep(downtime).await;
             for ((from, to), duration) in stalls {
                 cluster.stall(from, to, duration);
@@ -96,9 +111,12 @@ async fn restart(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
 }
 
 /// Stops all of `nodes`, lets their last messages arrive, and starts them.
-async fn restart_together(cluster: &LiveCluster, nodes: &[usize]) {
+async fn restart_together(cluster: &LiveCluster, nodes: &[usize], disk: Disk) {
     for &node in nodes {
         cluster.kill(node);
+        if disk == Disk::Lost {
+            cluster.lose_disk(node);
+        }
     }
     sleep(cluster.conditions.round_trip() + ms(10)).await;
     for &node in nodes {
@@ -149,7 +167,7 @@ async fn assert_serves_or_explains(cluster: &LiveCluster, restarted: &[usize]) -
         "{logs}"
     );
     eprintln!("no leader can be elected: {:?}", cluster.conditions);
-    restart_together(cluster, restarted).await;
+    restart_together(cluster, restarted, Disk::Lost).await;
     assert_serves(cluster, &nodes).await
 }
 
@@ -197,10 +215,10 @@ async fn assert_keeps(cluster: &LiveCluster, is_kept: impl Fn(&Write) -> bool) {
 }
 
 #[test]
-fn minority_restarts_and_every_write_is_kept() {
+fn minority_loses_its_disks_and_every_write_is_kept() {
     search(20, async |cluster, mut rng| {
         let restarted = start_and_choose(&cluster, &mut rng, 1..=cluster.conditions.size / 2).await;
-        restart_once_or_twice(&cluster, &mut rng, &restarted).await;
+        restart_once_or_twice(&cluster, &mut rng, &restarted, Disk::Lost).await;
         let timing = assert_serves(&cluster, &all_nodes(&cluster)).await;
         assert_joined(&cluster, &restarted);
         assert_keeps(&cluster, |_| true).await;
@@ -214,7 +232,7 @@ fn node_restarts_and_receives_a_large_state() {
         let restarted = start_and_choose(&cluster, &mut rng, 1..=1).await;
         let megabytes = rng.random_range(1..=8);
         cluster.pad_state(megabytes as usize * 1_000_000).await;
-        restart(&cluster, &mut rng, &restarted).await;
+        restart(&cluster, &mut rng, &restarted, Disk::Lost).await;
         let latency = cluster.conditions.latency;
         let bound = RECOVERY.at(latency) + TRANSFER_PER_MB.at(latency) * (megabytes - 1);
         let timing = assert_serves_within(&cluster, &all_nodes(&cluster), bound).await;
@@ -225,11 +243,11 @@ fn node_restarts_and_receives_a_large_state() {
 }
 
 #[test]
-fn quorum_restarts_and_the_writes_of_survivors_are_kept() {
+fn quorum_loses_its_disks_and_the_writes_of_survivors_are_kept() {
     search(60, async |cluster, mut rng| {
         let size = cluster.conditions.size;
         let restarted = start_and_choose(&cluster, &mut rng, size / 2 + 1..=size - 1).await;
-        restart_once_or_twice(&cluster, &mut rng, &restarted).await;
+        restart_once_or_twice(&cluster, &mut rng, &restarted, Disk::Lost).await;
         let timing = assert_serves_or_explains(&cluster, &restarted).await;
         assert_keeps(&cluster, |write| !restarted.contains(&write.node)).await;
         timing
@@ -256,91 +274,55 @@ fn survivor_without_a_quorum_logs_the_missing_nodes_once() {
 }
 
 #[test]
-fn all_nodes_restart_and_agree_on_one_history() {
-    search(20, async |cluster, mut rng| {
-        let size = cluster.conditions.size;
-        let restarted = start_and_choose(&cluster, &mut rng, size..=size).await;
-        restart(&cluster, &mut rng, &restarted).await;
-        let timing = assert_serves_or_explains(&cluster, &restarted).await;
-        assert_keeps(&cluster, |_| false).await;
+fn any_nodes_restart_with_their_disks_and_every_write_is_kept() {
+    search(30, async |cluster, mut rng| {
+        let restarted = start_and_choose(&cluster, &mut rng, 1..=cluster.conditions.size).await;
+        restart_once_or_twice(&cluster, &mut rng, &restarted, Disk::Kept).await;
+        let timing = assert_serves(&cluster, &all_nodes(&cluster)).await;
+        assert_keeps(&cluster, |_| true).await;
         timing
     });
 }
 
 #[test]
-fn quorum_restarts_behind_a_partition_and_the_survivors_exit() {
-    search(6, async |cluster, mut rng| {
-        let size = cluster.conditions.size;
-        let nodes = start_and_choose(&cluster, &mut rng, size..=size).await;
-        let old_writes = cluster.acknowledged_writes();
-        let (survivors, restarted) = nodes.split_at(rng.random_range(1..=size / 2));
-        cluster.separate(survivors, restarted, FOREVER);
-        restart_together(&cluster, restarted).await;
-        let timing = assert_serves(&cluster, restarted).await;
+fn quorum_restarts_behind_a_partition_and_serves_only_with_its_disks() {
+    for disk in [Disk::Kept, Disk::Lost] {
+        for_seeds(4, |seed| {
+            LiveCluster::run(seed, async |cluster, mut rng| {
+                let size = cluster.conditions.size;
+                let nodes = start_and_choose(&cluster, &mut rng, size..=size).await;
+                let (survivors, restarted) = nodes.split_at(rng.random_range(1..=size / 2));
+                cluster.separate(survivors, restarted, FOREVER);
+                restart_together(&cluster, restarted, disk).await;
+                let bound = RECOVERY.at(cluster.conditions.latency);
+                let serves = cluster.time_until_serving(restarted, bound).await.is_some();
+                assert_eq!(serves, disk == Disk::Kept, "{}", describe(&cluster, &nodes));
 
-        cluster.separate(survivors, restarted, Duration::ZERO);
-        sleep(secs(2)).await;
-        for &node in survivors {
-            let log = cluster.log(node);
-            assert!(
-                cluster.has_exited(node) && log.contains("different cluster"),
-                "{log}"
-            );
+                cluster.separate(survivors, restarted, Duration::ZERO);
+                assert_serves_or_explains(&cluster, restarted).await;
+                assert_keeps(&cluster, |write| {
+                    disk == Disk::Kept || survivors.contains(&write.node)
+                })
+                .await;
+            });
+        });
+    }
+}
+
+#[test]
+fn nodes_restart_during_the_founding_and_every_write_is_kept() {
+    search(30, async |cluster, mut rng| {
+        let mut nodes = all_nodes(&cluster);
+        for &node in &nodes {
+            cluster.start(node);
         }
-        for &node in restarted {
-            let list = read(&cluster, node).await;
-            assert!(!old_writes.iter().any(|write| list.contains(&write.element)));
-        }
+        cluster.first_message().await;
+        sleep(rng.random_range(Duration::ZERO..=4 * cluster.conditions.round_trip())).await;
+        nodes.shuffle(&mut rng);
+        let count = rng.random_range(1..=nodes.len());
+        restart_once_or_twice(&cluster, &mut rng, &nodes[..count], Disk::Kept).await;
+        let timing = assert_serves(&cluster, &all_nodes(&cluster)).await;
+        assert_keeps(&cluster, |_| true).await;
         timing
-    });
-}
-
-#[test]
-fn nodes_restart_during_the_founding_and_serve_or_log_why_not() {
-    for_seeds(20, |seed| {
-        LiveCluster::run(seed, async |cluster, mut rng| {
-            let mut nodes = all_nodes(&cluster);
-            for &node in &nodes {
-                cluster.start(node);
-            }
-            cluster.first_message().await;
-            sleep(rng.random_range(Duration::ZERO..=4 * cluster.conditions.round_trip())).await;
-            nodes.shuffle(&mut rng);
-            let count = rng.random_range(1..=nodes.len());
-            restart_once_or_twice(&cluster, &mut rng, &nodes[..count]).await;
-
-            if cluster.time_until_serving(&nodes, secs(15)).await.is_none() {
-                let logs = describe(&cluster, &nodes);
-                let reasons = ["different cluster", "no leader can be elected"];
-                let reason = reasons.iter().find(|reason| logs.contains(**reason));
-                eprintln!("{}: {:?}", reason.expect(&logs), cluster.conditions);
-            }
-        });
-    });
-}
-
-/// The stale founders are cut off before the late nodes start, so they take a late node's second disk for its first.
-#[test]
-fn node_restarts_among_nodes_that_never_met_it_and_writes_are_lost() {
-    for_seeds(6, |seed| {
-        LiveCluster::run(seed, async |cluster, _| {
-            let nodes = all_nodes(&cluster);
-            let (founders, late) = nodes.split_at(nodes.len() / 2 + 1);
-            start_cluster(&cluster, founders).await;
-
-            let stale = &founders[1..];
-            let active = [&founders[..1], late].concat();
-            cluster.separate(stale, &active, FOREVER);
-            start_cluster(&cluster, late).await;
-            let writes = cluster.acknowledged_writes();
-            let last_write = writes.last().expect("the late nodes serve");
-
-            let restarted = &late[..1];
-            cluster.separate(restarted, &active, FOREVER);
-            restart_together(&cluster, restarted).await;
-            cluster.separate(restarted, stale, Duration::ZERO);
-            assert_serves(&cluster, restarted).await;
-            assert!(!read(&cluster, late[0]).await.contains(&last_write.element));
-        });
     });
 }

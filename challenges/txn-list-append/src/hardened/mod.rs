@@ -6,7 +6,8 @@
 mod lists;
 
 use glomers::prelude::*;
-use raft::{Disk, Message, Options, Replica};
+use raft::{Message, Options, Replica};
+use storage::Disk;
 
 use crate::hardened::lists::{Lists, Transaction};
 
@@ -46,7 +47,7 @@ impl RaftNode {
     /// # Errors
     ///
     /// Returns an error if the disk is unreadable or corrupt.
-    pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
         Ok(Self(Replica::new(cx, disk, options)?))
     }
 }

@@ -2,17 +2,16 @@
 
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
-use raft_test_support::claims::steps_with_disks;
 use serde_json::json;
 use test_support::claims::odd_requests::failure_after;
-use test_support::claims::{Challenge, Limits, WriteAndRead, large_clusters};
+use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
 use test_support::recovery::Bounds;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 fn challenge() -> Challenge {
-    let steps = steps_with_disks(|strategy: Strategy, cx, disk| {
+    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
         let options = raft::Options::with_request_timeout(REQUEST_TIMEOUT);
-        strategy.node(cx, || Ok(disk), options)
+        strategy.node(cx, storage, options)
     });
     Challenge {
         simple_limits: Some(|nodes| Limits {
@@ -63,4 +62,16 @@ fn transaction_that_reads_one_list_too_often_is_refused() {
         });
         assert_eq!(failure, None);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn mutant_that_replies_before_it_writes_is_caught() {
+    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
+        Strategy::Hardened.node(
+            cx,
+            storage,
+            raft::Options::with_request_timeout(REQUEST_TIMEOUT),
+        )
+    });
 }

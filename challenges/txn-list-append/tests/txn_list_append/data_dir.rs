@@ -1,16 +1,17 @@
 //! Tests how a node handles its data directory: corrupted files, files from earlier releases, and the directory's lock.
 
 use glomers::{AnyNode, Context, Result};
-use raft::{FileDisk, Options};
+use raft::Options;
 use serde_json::json;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
+use storage::Storage;
 
-fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
+fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
     let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-    Strategy::Hardened.node(cx, || Ok(disk), options)
+    Strategy::Hardened.node(cx, storage, options)
 }
 
 /// The test starts from a directory that an earlier release wrote. The Raft log in that directory contains a

@@ -24,7 +24,8 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
-use raft::{Disks, MemoryDisk, Options};
+use raft::Options;
+use storage::{Disks, Storage};
 use txn_list_append::{REQUEST_TIMEOUT, RaftNode, Strategy};
 
 /// The length of the fault-free period at the end of a run.
@@ -48,8 +49,11 @@ fn raft_node_factory(
 
 /// Creates a node of the root-pointer solution.
 fn root_pointer_node(cx: &Context) -> glomers::Result<AnyNode> {
-    let no_disk = || -> glomers::Result<MemoryDisk> { unreachable!("this solution has no disk") };
-    Strategy::Simple.node(cx, no_disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+    Strategy::Simple.node(
+        cx,
+        Storage::volatile(),
+        Options::with_request_timeout(REQUEST_TIMEOUT),
+    )
 }
 
 /// Returns a load of 100 transactions per second. The history is checked for strict serializability, which is the

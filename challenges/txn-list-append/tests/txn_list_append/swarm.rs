@@ -4,10 +4,11 @@
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
-use raft::{Disks, Options};
+use raft::Options;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use raft_test_support::disk_loss::DiskLoss;
+use storage::Disks;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -26,10 +27,10 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
     let disks = Disks::new(sync_time);
     let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let open_disk = || Ok(node_disk_loss.open(cx, &disks));
+        let disk = node_disk_loss.open(cx, &disks);
         strategy.node(
             cx,
-            open_disk,
+            disk.into(),
             Options::with_request_timeout(REQUEST_TIMEOUT),
         )
     };

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use glomers::{Context, Link, Seams, serve};
-use raft::{Disks, Options};
+use raft::Options;
+use storage::Disks;
 use tokio::task::LocalSet;
 use txn_list_append::RaftNode;
 

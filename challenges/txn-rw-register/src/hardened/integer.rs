@@ -6,7 +6,7 @@ use glomers::prelude::*;
 /// floats, and two distinct integers could round to the same float.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "Value", into = "i128")]
-pub struct Integer(i128);
+pub(crate) struct Integer(i128);
 
 impl TryFrom<Value> for Integer {
     type Error = &'static str;

@@ -10,7 +10,7 @@ use crate::hardened::store::{Key, Store, Write};
 /// One operation of a transaction. In JSON it is `["r", key, value]` or `["w", key, value]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Triple", into = "Triple")]
-pub enum MicroOp {
+pub(crate) enum MicroOp {
     /// Reads a register.
     Read {
         /// The register.

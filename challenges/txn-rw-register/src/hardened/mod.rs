@@ -1,7 +1,7 @@
 //! The hardened solution to the `txn-rw-register` workload. This solution tolerates node restarts.
 //!
 //! A transaction's *write set* contains its last write to each register. In periodic rounds, nodes send each other
-//! their new write sets. A node that restarts loses its state, so its peers send it the older write sets again.
+//! their new write sets. A node writes each write set to its disk before any client or peer learns of it.
 //!
 //! Each register holds the value with the latest timestamp, so a node's state depends only on which write sets it has
 //! received. Three properties follow:
@@ -22,8 +22,9 @@ mod timestamp;
 
 use std::cell::RefCell;
 
-use dissemination::{Dissemination, Gossip, Item, Windows};
+use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
+use storage::Disk;
 
 use crate::hardened::micro_op::{MicroOp, execute, write_set};
 use crate::hardened::store::{Key, Store, Write};
@@ -36,7 +37,7 @@ pub const ROUND: Duration = Duration::from_millis(50);
 /// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub(crate) enum Request {
     /// Executes a transaction.
     Txn {
         /// The transaction's reads and writes, in order.
@@ -49,7 +50,7 @@ pub enum Request {
 /// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
+pub(crate) enum Reply {
     /// The transaction has committed.
     TxnOk {
         /// The reads and writes from the request. Each read now holds its result.
@@ -59,12 +60,22 @@ pub enum Reply {
 
 /// The writes of one transaction. Nodes replicate them as a unit.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct WriteSet {
+pub(crate) struct WriteSet {
     /// The transaction's commit time, in microseconds since the Unix epoch. It comes from the hybrid logical clock of
     /// the node that executed the transaction.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
+}
+
+impl WriteSet {
+    /// Applies the writes of a transaction that `origin` has executed.
+    fn apply(&self, origin: Origin, store: &mut Store, clock: &Clock) {
+        // Any transaction that can read these writes must get a later timestamp.
+        clock.observe(self.at);
+        let time = self.at;
+        store.apply(Timestamp { time, origin }, &self.writes);
+    }
 }
 
 impl Item for WriteSet {
@@ -79,20 +90,24 @@ impl Item for WriteSet {
 }
 
 /// A node that executes transactions without waiting for other nodes.
-pub struct Registers {
+pub(crate) struct Registers {
     store: RefCell<Store>,
     clock: Clock,
     dissemination: Dissemination<WriteSet>,
 }
 
 impl Registers {
-    /// Creates an empty node that replicates write sets once per `round`.
-    pub fn new(cx: &Context, round: Duration) -> Self {
-        Self {
-            store: RefCell::default(),
-            clock: Clock::default(),
-            dissemination: Dissemination::new(cx, Windows::every(round)),
-        }
+    /// Creates a node with the write sets on its disk. It replicates new ones once per `round`.
+    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+        let mut store = Store::default();
+        let clock = Clock::default();
+        let restore = |origin, write_set: WriteSet| write_set.apply(origin, &mut store, &clock);
+        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        Ok(Self {
+            store: RefCell::new(store),
+            clock,
+            dissemination,
+        })
     }
 
     /// Executes a transaction: fills in its reads and commits its writes. This method is synchronous, so transactions
@@ -107,21 +122,15 @@ impl Registers {
             at: self.clock.tick(wall_clock),
             writes,
         };
-        let timestamp = Timestamp {
-            time: write_set.at,
-            origin: self.dissemination.origin(),
-        };
-        store.apply(timestamp, &write_set.writes);
+        write_set.apply(self.dissemination.origin(), &mut store, &self.clock);
         self.dissemination.publish(write_set);
     }
 
     /// Applies the write sets of other nodes.
     fn apply_gossip(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
-        for (origin, WriteSet { at: time, writes }) in self.dissemination.handle(sender, gossip) {
-            // Any transaction that can read these writes must get a later timestamp.
-            self.clock.observe(time);
-            store.apply(Timestamp { time, origin }, &writes);
+        for (origin, write_set) in self.dissemination.handle(sender, gossip) {
+            write_set.apply(origin, &mut store, &self.clock);
         }
     }
 }
@@ -143,6 +152,10 @@ impl Node for Registers {
             }
         };
         self.store.borrow().report_state(cx);
+        if reply.is_some() {
+            // A client must not learn of a write that a crash could still erase.
+            self.dissemination.sync().await;
+        }
         Ok(reply)
     }
 

@@ -9,6 +9,7 @@ use txn_rw_register::{ROUND, Strategy};
 use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
+use storage::Storage;
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives};
 
 /// Returns a swarm (a set of runs with randomly generated clusters and faults). Short runs are sufficient, because the
@@ -24,7 +25,9 @@ fn swarm() -> Swarm {
 fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| strategy.node(cx, ROUND))
+        .nodes(config.nodes, move |cx: &Context| {
+            strategy.node(cx, Storage::volatile(), ROUND)
+        })
         .run(config.load_like(txn_load("read-committed")))
 }
 

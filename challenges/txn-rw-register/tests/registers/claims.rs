@@ -6,8 +6,9 @@ use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
 use txn_rw_register::{ROUND, Strategy};
 
-fn challenge() -> Challenge {
-    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
+pub(crate) fn challenge() -> Challenge {
+    let steps =
+        Step::all_with_disks(|strategy: Strategy, cx, storage| strategy.node(cx, storage, ROUND));
     Challenge {
         options: &[("consistency-models", "monotonic-atomic-view")],
         grows_in_a_partition: true,
@@ -26,6 +27,7 @@ test_support::claim_tests!(
         HasDataModel,
         HasWrites,
         SendsPeerRequests,
+        SurvivesCrashes,
         BreaksUnderCrashes,
         FailsOver,
         RepliesFromMemory

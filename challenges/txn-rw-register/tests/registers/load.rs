@@ -8,7 +8,8 @@ use eddy_harness::generator::Invocation;
 use eddy_harness::simulation::{Load, Run};
 use eddy_harness::workload;
 use glomers::Context;
-use txn_rw_register::{ROUND, Registers};
+use storage::Storage;
+use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
 use crate::transaction::{Transactions, txn_reading_all_registers};
@@ -27,8 +28,8 @@ pub(crate) fn txn_load(model: &str) -> Load {
 }
 
 /// Returns a node that runs this crate's hardened solution with default options.
-pub(crate) fn node(cx: &Context) -> Registers {
-    Registers::new(cx, ROUND)
+pub(crate) fn node(cx: &Context) -> glomers::Result<glomers::AnyNode> {
+    Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
 }
 
 /// Runs the workload's checker on the history of `run`, using the consistency model named `model`.

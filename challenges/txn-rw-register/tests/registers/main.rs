@@ -11,6 +11,7 @@ mod adversary;
 mod checks;
 mod claims;
 mod detection;
+mod durability;
 mod every_order;
 mod faults;
 mod load;

@@ -7,6 +7,7 @@ use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
+use storage::Storage;
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::find_lost_writes;
@@ -15,8 +16,8 @@ use crate::load::{
     txn_load,
 };
 
-fn node(cx: &Context) -> AnyNode {
-    Strategy::Simple.node(cx, ROUND)
+fn node(cx: &Context) -> glomers::Result<AnyNode> {
+    Strategy::Simple.node(cx, Storage::volatile(), ROUND)
 }
 
 /// Strict serializability implies that a transaction reads its own writes, so this test covers that property too.

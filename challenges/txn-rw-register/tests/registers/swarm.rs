@@ -3,7 +3,8 @@
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms};
 use eddy_harness::workload;
 use glomers::prelude::*;
-use txn_rw_register::Registers;
+use storage::Disks;
+use txn_rw_register::Strategy;
 
 use crate::load::{assert_no_partial_transactions, txn_load};
 
@@ -18,9 +19,11 @@ pub(crate) fn run(config: &Configuration) -> Run {
     let round_interval = ms(config.rng().random_range(1..500));
     config
         .simulation()
-        .nodes(config.nodes, move |cx: &Context| {
-            Registers::new(cx, round_interval)
-        })
+        .nodes(
+            config.nodes,
+            Disks::new(ms(2))
+                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, round_interval)),
+        )
         .note(format_args!("rounds of {round_interval:?}"))
         // `load_like` copies the generated client count, rate and time limit into the transaction workload.
         .run(config.load_like(txn_load("monotonic-atomic-view")))

@@ -19,6 +19,7 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use serde_json::json;
+use storage::Storage;
 use tokio::time::sleep;
 
 use crate::fault_profile::FaultProfile;
@@ -178,7 +179,9 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 fn run_naive_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx, ROUND)),
+        Simulation::new(seed).nodes(3, |cx: &Context| {
+            Strategy::Changes.node(cx, Storage::volatile(), ROUND)
+        }),
     )
 }
 

@@ -2,15 +2,20 @@
 
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::ValueEnum;
 use eddy_harness::generator::Access;
-use eddy_harness::simulation::Load;
+use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload::{AnyWorkload, RequestSpec, Settings, Source, Workload};
 use glomers::{AnyNode, Context, IntoNode, Result};
 use serde_json::Value;
+use storage::{Disks, Storage};
 
 use super::{Limits, RATE};
+
+/// The time that a simulated disk takes to make a write durable.
+pub const SYNC_TIME: Duration = ms(1);
 
 /// A function that creates the nodes of one run.
 pub type MakeNode = Rc<dyn Fn(&Context) -> Result<AnyNode>>;
@@ -159,6 +164,17 @@ impl Step {
         make_node: fn(S, &Context) -> N,
     ) -> Vec<Self> {
         Self::all_with(move |strategy| Rc::new(move |cx| any_node(make_node(strategy, cx))))
+    }
+
+    /// Creates a step for each value of `--strategy`. Each node has a disk that survives restarts.
+    pub fn all_with_disks<S: ValueEnum + Copy + Sync + 'static>(
+        make_node: fn(S, &Context, Storage) -> Result<AnyNode>,
+    ) -> Vec<Self> {
+        Self::all_with(move |strategy| {
+            Rc::new(
+                Disks::new(SYNC_TIME).give_to(move |cx, storage| make_node(strategy, cx, storage)),
+            )
+        })
     }
 
     /// Creates a step for each value of `--strategy`. Each run calls `prepare_run`, whose result may own disks.

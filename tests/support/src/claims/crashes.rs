@@ -1,10 +1,15 @@
 //! Checks each number in the table of crashes in `challenges/README.md` with the search of `eddy test --crashes`.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Configuration, Run, Swarm};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms};
+use glomers::{AnyNode, Context, Result};
+use storage::{Disks, Storage};
 
 use super::challenge::with_options;
+use super::late_disk::LateDisk;
 use super::table::{CRASH_HEADINGS, only_row};
 use super::{Challenge, Solution};
 
@@ -68,10 +73,26 @@ fn search(challenge: &Challenge, crashes: usize, nodes: usize) -> Swarm {
 }
 
 fn simulate(solution: &Solution, config: &Configuration) -> Run {
+    simulate_nodes(solution.challenge, config, solution.step.node_factory())
+}
+
+fn simulate_nodes(
+    challenge: &Challenge,
+    config: &Configuration,
+    make_node: impl Fn(&Context) -> Result<AnyNode> + Clone + 'static,
+) -> Run {
     config
         .simulation()
-        .nodes(config.nodes, solution.step.node_factory())
-        .run(with_options(config.load(), solution.challenge.options))
+        .nodes(config.nodes, make_node)
+        .run(with_options(config.load(), challenge.options))
+}
+
+/// Returns the first seed on which the search finds a bug.
+fn failing_seed(search: &Swarm, simulate: impl Fn(&Configuration) -> Run) -> Option<u64> {
+    (0..SEARCH_SEEDS).find(|seed| {
+        let run = simulate(&search.sample(Seed(*seed)));
+        run.ending_in_swarm().conclusion() == Conclusion::Failed
+    })
 }
 
 /// Asserts that a solution loses no write if `crashes` of its `nodes` crash.
@@ -109,10 +130,7 @@ pub fn one_more_crash_breaks_every_solution(challenge: &Challenge) {
             continue;
         };
         let search = search(challenge, crashes + 1, NODES);
-        let failing_seed = (0..SEARCH_SEEDS).find(|seed| {
-            let run = simulate(&solution, &search.sample(Seed(*seed)));
-            run.ending_in_swarm().conclusion() == Conclusion::Failed
-        });
+        let failing_seed = failing_seed(&search, |config| simulate(&solution, config));
         eprintln!("{} fails at seed {failing_seed:?}", solution.name());
         assert!(
             failing_seed.is_some(),
@@ -120,4 +138,37 @@ pub fn one_more_crash_breaks_every_solution(challenge: &Challenge) {
             solution.name()
         );
     }
+}
+
+/// Asserts that a solution with a disk survives the crash of all nodes if its syncs are so slow that crashes tear them.
+pub fn assert_survives_torn_writes(
+    challenge: &Challenge,
+    make_node: fn(&Context, Storage) -> Result<AnyNode>,
+) {
+    let torn_count = AtomicU64::new(0);
+    search(challenge, NODES, NODES).assert_survives(2 * SEEDS, |config| {
+        let disks = Disks::new(ms(20));
+        let run = simulate_nodes(challenge, config, disks.clone().give_to(make_node));
+        torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
+        run
+    });
+    assert!(torn_count.into_inner() > 0, "no crash tore a write");
+}
+
+/// Asserts that the search catches a mutant of a solution that replies before it writes to its disk.
+pub fn assert_catches_reply_before_write(
+    challenge: &Challenge,
+    make_node: fn(&Context, Storage) -> Result<AnyNode>,
+) {
+    let failing_seed = failing_seed(&search(challenge, NODES, NODES), |config| {
+        let disks = Disks::default();
+        simulate_nodes(challenge, config, move |cx| {
+            make_node(cx, LateDisk::new(disks.for_node(cx)).into())
+        })
+    });
+    eprintln!(
+        "the mutant of {} fails at seed {failing_seed:?}",
+        challenge.name
+    );
+    assert!(failing_seed.is_some(), "the mutant survives");
 }

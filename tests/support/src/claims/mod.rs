@@ -14,6 +14,7 @@ pub mod delivery;
 pub mod gray_failures;
 pub mod large_clusters;
 pub mod lasting_fault;
+mod late_disk;
 mod limits;
 pub mod maelstrom_options;
 pub mod no_trace;
@@ -30,7 +31,9 @@ use std::time::Duration;
 use eddy_harness::simulation::ms;
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 
-pub use self::challenge::{Challenge, MakeNode, QueueLoads, Solution, Step, WriteAndRead};
+pub use self::challenge::{
+    Challenge, MakeNode, QueueLoads, SYNC_TIME, Solution, Step, WriteAndRead,
+};
 pub use self::limits::Limits;
 pub use self::options::Options;
 

@@ -91,6 +91,20 @@ impl Broker {
         self.shards[self.shard_of(key)].journal.consumed(key)
     }
 
+    /// Returns one of `keys` for each shard in which this node may lack an offset that was committed before it restarted.
+    /// That is so until the shard commits a request of this incarnation, such as a [`Payload::Barrier`].
+    pub(crate) fn keys_of_unconfirmed_shards(&self, keys: &[Rc<str>]) -> Vec<Rc<str>> {
+        if self.me.number == 1 {
+            return Vec::new();
+        }
+        let key_by_shard: BTreeMap<usize, &Rc<str>> = keys
+            .iter()
+            .map(|key| (self.shard_of(key), key))
+            .filter(|(shard, _)| !self.shards[*shard].requests.has_answered_any())
+            .collect();
+        key_by_shard.into_values().cloned().collect()
+    }
+
     fn shard_of(&self, key: &str) -> usize {
         placement::shard_of(key, self.shards.len())
     }

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::Broker;
 use crate::hardened::congestion;
 use crate::hardened::journal::Entry;
-use crate::hardened::leadership::Member;
+use crate::hardened::leadership::{Incarnation, Member};
 
 /// The lag limit on a network without latency, like Kafka's `replica.lag.time.max.ms`. It allows for two
 /// retransmissions. A replica that stays just below the limit delays every write by that much.
@@ -98,19 +98,25 @@ impl Broker {
         MIN_LAG_LIMIT + 2 * self.quorum_delay
     }
 
-    /// Returns whether a node has a later incarnation than `member`, whose data is then lost.
-    pub(super) fn has_restarted(&self, member: Member) -> bool {
-        self.member(member.node).incarnation > member.incarnation
+    /// Returns whether a node has a later incarnation than this one.
+    pub(super) fn has_restarted(&self, incarnation: Incarnation) -> bool {
+        self.incarnation(incarnation.node).number > incarnation.number
     }
 
-    /// Returns whether a member neither lags nor has restarted.
+    /// Returns whether a node has a later disk than `member`, whose data is then lost.
+    pub(super) fn has_lost_disk(&self, member: Member) -> bool {
+        self.member(member.node).since > member.since
+    }
+
+    /// Returns whether a member neither lags nor has lost its disk.
     pub(super) fn is_prompt(&self, member: Member, now: Instant) -> bool {
-        !self.has_restarted(member) && self.links[member.node].delay(now) <= self.lag_limit()
+        !self.has_lost_disk(member) && self.links[member.node].delay(now) <= self.lag_limit()
     }
 
-    /// Returns whether a leader is prompt, and reports that its own quorum is prompt too.
-    pub(super) fn can_lead(&self, leader: Member, now: Instant) -> bool {
-        self.is_prompt(leader, now) && self.links[leader.node].quorum_delay <= self.lag_limit()
+    /// Returns whether a leader neither lags nor has restarted, and reports that its own quorum is prompt too.
+    pub(super) fn can_lead(&self, leader: Incarnation, now: Instant) -> bool {
+        let link = &self.links[leader.node];
+        !self.has_restarted(leader) && link.delay(now).max(link.quorum_delay) <= self.lag_limit()
     }
 
     /// Returns whether this node reaches all peers, and neither it nor any of them has lagged recently.

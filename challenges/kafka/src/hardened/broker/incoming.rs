@@ -6,8 +6,8 @@ use tokio::time::Instant;
 
 use super::Broker;
 use crate::hardened::journal::Entry;
-use crate::hardened::leadership::Member;
-use crate::hardened::shard::{Progress, Role};
+use crate::hardened::leadership::{Incarnation, Member};
+use crate::hardened::shard::{Progress, Role, Shard};
 use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
 impl Broker {
@@ -15,13 +15,13 @@ impl Broker {
     /// Also ignores a message that comes from an outdated incarnation of the sender, or that is addressed to an
     /// outdated incarnation of this node.
     pub(crate) fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
-        if self.me.incarnation == 0 || batch.incarnation < self.links[node].incarnation {
+        if !self.is_started() || batch.incarnation < self.links[node].incarnation {
             return;
         }
         if batch.incarnation > self.links[node].incarnation {
-            self.on_new_incarnation(node, batch.incarnation, now);
+            self.on_new_incarnation(node, &batch, now);
         }
-        if batch.to_incarnation != 0 && batch.to_incarnation != self.me.incarnation {
+        if batch.to_incarnation != 0 && batch.to_incarnation != self.me.number {
             // Reply at once, so that the sender learns this node's current incarnation.
             self.links[node].schedule_send_by(now);
             return;
@@ -56,24 +56,27 @@ impl Broker {
         }
     }
 
-    /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, that node
-    /// has restarted and lost its data, so this node must resend all entries.
-    fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
-        // Leadership records may still list the node's previous incarnation as an in-sync replica, so review them
-        // immediately.
+    /// Handles the first message from an incarnation of another node. A node that has kept its disk still has all entries
+    /// that it has acknowledged. One that has lost its disk is sent all entries again.
+    fn on_new_incarnation(&mut self, node: usize, batch: &Batch, now: Instant) {
+        // Leadership records may still name the node's previous incarnation or disk, so review them immediately.
         self.review_at = now;
-        if incarnation == 1 {
-            self.links[node].incarnation = incarnation;
-            return;
-        }
-        self.links[node].reset_for_incarnation(incarnation, now);
-        // The node cannot rejoin before it has acknowledged the entries, so it must not delay that.
-        self.links[node].schedule_request_by(now, now);
-        for shard in &mut self.shards {
-            if let Role::Leader(leader) = &mut shard.role {
-                leader.progress[node] = Progress::default();
+        let link = &mut self.links[node];
+        let member_since = batch.incarnation.saturating_sub(batch.restarts_with_disk);
+        if batch.incarnation > 1 {
+            for leader in self.shards.iter_mut().filter_map(Shard::leader_mut) {
+                if member_since == link.member_since {
+                    leader.progress[node].on_restart_with_disk();
+                } else {
+                    leader.progress[node] = Progress::default();
+                }
             }
+            link.reset(now);
+            // Commits or a join wait until the node has acknowledged the entries, so it must not delay that.
+            link.schedule_request_by(now, now);
         }
+        link.incarnation = batch.incarnation;
+        link.member_since = member_since;
     }
 
     /// On a follower, appends the entries from the leader. Fences a deposed leader by ignoring its entries: it
@@ -85,7 +88,7 @@ impl Broker {
         append: AppendEntries,
         now: Instant,
     ) {
-        let sender = self.member(node);
+        let sender = self.incarnation(node);
         let shard = &mut self.shards[shard_index];
         let Some(leadership) = &shard.leadership else {
             return;
@@ -109,7 +112,7 @@ impl Broker {
             }
             self.recent_keys.touch(&entry.key, shard_index);
         }
-        let committed_entries = shard.append_from_leader(append, self.me, self.min_in_sync);
+        let committed_entries = shard.append_from_leader(append, self.my_member, self.min_in_sync);
         self.reply_to_clients(shard_index, &committed_entries);
         if was_full && !self.shards[shard_index].requests.window.is_full() {
             self.links[node].schedule_request_by(now, now);
@@ -143,7 +146,8 @@ impl Broker {
         reply_budget: Duration,
         now: Instant,
     ) {
-        let origin = self.member(node);
+        let origin = self.incarnation(node);
+        let follower = self.member(node);
         let shard = &mut self.shards[shard_index];
         if !shard.is_leader() {
             self.links[node].schedule_record(shard_index, now + reply_budget);
@@ -166,7 +170,7 @@ impl Broker {
         }
         // Normally, this leader needs acknowledgements from its followers before it can commit. But if `origin` is the
         // only follower that must store the entries, `origin` can commit them as soon as it receives them.
-        if !shard.commits_on_receipt(self.me, origin, self.min_in_sync) {
+        if !shard.commits_on_receipt(self.my_member, follower, self.min_in_sync) {
             for member in self.other_required_members(shard_index) {
                 // Wait for up to half of `reply_budget`, so that more entries can join the batch. Use `send_at` as the
                 // reply deadline too, so that the followers reply without delay.
@@ -177,14 +181,21 @@ impl Broker {
         self.schedule_replication(shard_index, now);
     }
 
-    /// Returns a `Member`, which pairs `node` with its latest known incarnation.
-    pub(super) fn member(&self, node: usize) -> Member {
+    /// Returns the latest known incarnation of `node`.
+    pub(super) fn incarnation(&self, node: usize) -> Incarnation {
         if node == self.me.node {
             return self.me;
         }
-        Member {
-            node,
-            incarnation: self.links[node].incarnation,
+        let number = self.links[node].incarnation;
+        Incarnation { node, number }
+    }
+
+    /// Returns the latest known member on `node`.
+    pub(super) fn member(&self, node: usize) -> Member {
+        if node == self.me.node {
+            return self.my_member;
         }
+        let since = self.links[node].member_since;
+        Member { node, since }
     }
 }

@@ -70,7 +70,7 @@ impl Broker {
         current_record: &Leadership,
         now: Instant,
     ) -> Option<Leadership> {
-        let is_in_sync = current_record.is_in_sync(self.me);
+        let is_in_sync = current_record.is_in_sync(self.my_member);
         let can_lead = self.can_lead(current_record.leader, now);
         let Role::Follower(follower) = &mut self.shards[shard_index].role else {
             return None;
@@ -96,16 +96,23 @@ impl Broker {
     /// Returns how long this node waits for its turn to replace a failed leader.
     ///
     /// The leader has the first turn unless it has restarted, so if only one link is broken, it drops that follower
-    /// and stays. Followers get a turn only if they are prompt, so that failover takes no longer if many fail together.
+    /// and stays. After a restart with its disk, it is a follower like any other. Followers get a turn only if they are
+    /// prompt, so that failover takes no longer if many fail together.
     fn takeover_delay(&self, current_record: &Leadership, now: Instant) -> Duration {
-        let leader = current_record.leader;
-        let earlier_followers = current_record
-            .in_sync
-            .iter()
-            .take_while(|member| **member != self.me)
-            .filter(|member| **member != leader && self.is_prompt(**member, now));
-        let turn = u32::from(!self.has_restarted(leader)) + earlier_followers.count() as u32;
+        let earlier_followers = self
+            .in_sync_followers(current_record)
+            .take_while(|member| *member != self.my_member)
+            .filter(|member| self.is_prompt(*member, now));
+        let turn = u32::from(!self.has_restarted(current_record.leader))
+            + earlier_followers.count() as u32;
         (TAKEOVER_STAGGER + self.quorum_delay) * turn
+    }
+
+    /// Returns the in-sync replicas that could take over. They include the leader's member if the leader has restarted.
+    fn in_sync_followers(&self, record: &Leadership) -> impl Iterator<Item = Member> {
+        let has_leader_restarted = self.has_restarted(record.leader);
+        let in_sync = record.in_sync.iter().copied();
+        in_sync.filter(move |member| has_leader_restarted || member.node != record.leader.node)
     }
 
     /// Returns a record that makes this node the leader of a new epoch.
@@ -113,7 +120,7 @@ impl Broker {
         let (mut in_sync, lagging_members): (Vec<Member>, Vec<Member>) = current_record
             .in_sync
             .iter()
-            .filter(|member| !self.has_restarted(**member))
+            .filter(|member| !self.has_lost_disk(**member))
             .partition(|member| self.is_prompt(**member, now));
         if in_sync.len() < self.min_in_sync {
             // Keep the lagging members, because all the others might crash. They miss no committed entry,
@@ -136,11 +143,8 @@ impl Broker {
         current_record: &Leadership,
         now: Instant,
     ) -> Leadership {
-        let successors = current_record
-            .in_sync
-            .iter()
-            .filter(|member| **member != current_record.leader);
-        for member in successors.filter(|member| member.node != self.me.node) {
+        let successors = self.in_sync_followers(current_record);
+        for member in Vec::from_iter(successors.filter(|member| member.node != self.me.node)) {
             self.links[member.node].schedule_record(shard_index, now);
         }
         current_record.clone()
@@ -178,7 +182,7 @@ impl Broker {
             now,
         );
         for member in self.other_required_members(shard_index) {
-            if !self.has_restarted(member) && !self.keeps_up(shard_index, member, now) {
+            if !self.has_lost_disk(member) && !self.keeps_up(shard_index, member, now) {
                 self.links[member.node].note_lag(now);
             }
         }
@@ -224,11 +228,11 @@ impl Broker {
         self.is_prompt(member, now) && (is_inherited || leader.has_caught_up(member.node))
     }
 
-    /// Returns the leader and the followers that keep up, in order of preference. No node appears in two incarnations.
+    /// Returns the leader and the followers that keep up, in order of preference. No node appears with two disks.
     fn candidates(&self, shard_index: usize, now: Instant) -> Vec<Member> {
         let required = self.other_required_members(shard_index);
         let member_on = |node: usize| {
-            // The record can name an incarnation that this node has not heard from yet.
+            // The record can name a member that this node has not heard from yet.
             let listed = required
                 .iter()
                 .copied()
@@ -247,7 +251,7 @@ impl Broker {
                 .partition(|member| {
                     required.contains(member) || self.links[member.node].is_steady(now)
                 });
-        candidates.insert(0, self.me);
+        candidates.insert(0, self.my_member);
         // A node that has just lagged may well stall commits again, so it joins only if the shard needs it.
         let missing_count = self.min_in_sync.saturating_sub(candidates.len());
         candidates.extend(unsteady.into_iter().take(missing_count));
@@ -294,13 +298,18 @@ impl Broker {
         self.schedule_replication(shard_index, now);
     }
 
-    /// Returns whether every shard has this incarnation as an in-sync replica, or has all its replicas on other nodes.
+    /// Returns whether every shard has this member as an in-sync replica, or has all its replicas on other nodes.
     ///
+    /// In the first case, the leader must have answered this incarnation, because a stored record may be outdated.
     /// In the second case, the leader must also have confirmed that no node is joining. Otherwise a proposal that is
-    /// still on its way to lin-kv could replace one of those replicas with this node's previous incarnation.
+    /// still on its way to lin-kv could replace one of those replicas with this node's previous disk.
     pub(super) fn is_back_in_sync(&self) -> bool {
         let is_restored = |shard: &Shard| match (&shard.leadership, &shard.role) {
-            (Some(record), _) if record.is_in_sync(self.me) => true,
+            (Some(record), _) if record.is_in_sync(self.my_member) => {
+                shard.is_leader()
+                    || !self.has_restarted(record.leader)
+                        && self.links[record.leader.node].has_answered()
+            }
             (Some(record), Role::Follower(follower)) => {
                 let others = record
                     .in_sync

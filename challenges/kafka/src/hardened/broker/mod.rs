@@ -1,7 +1,8 @@
 //! The broker, which is the state machine of one node.
 //!
-//! A broker does no I/O and never waits. Its caller, [`Kafka`](crate::Kafka), passes in each event and the current
-//! time, and then collects the resulting messages and proposals. The code is divided as follows:
+//! A broker does no I/O and never waits. Its caller, [`Kafka`](super::Kafka), passes in each event and the current
+//! time, and then collects the resulting changes to store, messages and proposals. The code
+//! is divided as follows:
 //!
 //! - this file: startup, timers, and the code that appends and commits journal entries;
 //! - [`clients`]: client requests;
@@ -28,9 +29,10 @@ use self::detector::TakeoverBackoff;
 use self::state::{Event, RecentKeys};
 use crate::Settings;
 use crate::hardened::journal::{CommittedEntry, Entry};
-use crate::hardened::leadership::{Leadership, Member, Proposal};
+use crate::hardened::leadership::{Incarnation, Leadership, Member, Proposal};
 use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
-use crate::hardened::shard::{Role, Shard};
+use crate::hardened::registration::Registration;
+use crate::hardened::shard::{Role, Shard, ShardChange};
 
 /// The interval at which a node looks for overdue acknowledgements and failed members.
 const REVIEW_INTERVAL: Duration = Duration::from_millis(50);
@@ -38,9 +40,10 @@ const REVIEW_INTERVAL: Duration = Duration::from_millis(50);
 /// The state of a broker.
 #[derive(Debug)]
 pub(super) struct Broker {
-    /// This node's index and incarnation number. The incarnation number increases on every restart. It is 0 until the
-    /// node has obtained its number from lin-kv.
-    me: Member,
+    /// This process. Its number is 0 until the node has registered in lin-kv.
+    me: Incarnation,
+    /// This node with its current disk.
+    my_member: Member,
     /// The maximum delay that batching may add to a request.
     budget: Duration,
     /// The desired number of in-sync replicas of each shard.
@@ -65,14 +68,11 @@ pub(super) struct Broker {
 
 impl Broker {
     /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), it answers `poll`
-    /// requests with no messages, and it holds back all writes.
+    /// requests from the changes that it has [replayed](Self::replay), and it holds back all writes.
     pub(super) fn new(node: usize, node_count: usize, settings: Settings) -> Self {
-        let me = Member {
-            node,
-            incarnation: 0,
-        };
         Self {
-            me,
+            me: Incarnation { node, number: 0 },
+            my_member: Member { node, since: 0 },
             budget: settings.budget,
             replicas: settings.replicas_for(node_count),
             min_in_sync: settings.min_in_sync_for(node_count),
@@ -88,22 +88,60 @@ impl Broker {
         }
     }
 
-    /// Starts the broker. In its first incarnation, the broker begins with a fixed initial leadership record for each
-    /// shard. After a restart, the broker has to learn all records from its peers.
-    pub(super) fn start(&mut self, incarnation: u64, now: Instant) {
-        self.me.incarnation = incarnation;
+    /// Applies a change from the node's disk. Call this before [`start`](Self::start).
+    pub(super) fn replay(&mut self, change: ShardChange) {
+        self.shards[change.shard].replay(change);
+    }
+
+    /// Returns the changes since the last call. The caller must make them durable before it sends any batch, proposal or
+    /// reply that the broker has produced in the meantime.
+    pub(super) fn take_changes(&mut self) -> impl Iterator<Item = ShardChange> {
+        let shards = self.shards.iter_mut().enumerate();
+        shards.filter_map(|(index, shard)| shard.take_change(index))
+    }
+
+    /// Returns the leadership records that this node has, by shard.
+    pub(super) fn records(&self) -> Vec<(usize, Leadership)> {
+        let shards = self.shards.iter().enumerate();
+        shards
+            .filter_map(|(index, shard)| Some((index, shard.leadership.clone()?)))
+            .collect()
+    }
+
+    /// Starts the broker. A node with its first disk begins with a fixed initial leadership record for each shard, unless
+    /// it has stored a later one. A node that has lost a disk has to learn all records from its peers.
+    pub(super) fn start(&mut self, registration: Registration, now: Instant) {
+        self.me.number = registration.incarnation;
+        self.my_member.since = registration.member_since;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
         self.review_at = now;
-        if incarnation > 1 {
-            self.events.push(Event::Restarted { incarnation });
+        if self.me.number > 1 {
+            self.events.push(Event::Restarted(registration));
             self.is_recovering = true;
-            return;
         }
         let node_count = self.shards.len();
-        for shard in 0..node_count {
-            let initial_record = Leadership::initial(shard, node_count, self.replicas);
-            self.adopt(shard, initial_record, now);
+        if self.my_member.since == 1 {
+            for shard in 0..node_count {
+                let initial_record = Leadership::initial(shard, node_count, self.replicas);
+                self.adopt(shard, initial_record, now);
+            }
         }
+        // The only node of a cluster has no rival, so it takes over from its previous incarnation without lin-kv.
+        if let [shard] = &self.shards[..]
+            && let Some(record) = &shard.leadership
+            && record.leader != self.me
+        {
+            self.adopt(
+                0,
+                record.with_new_leader(self.me, vec![self.my_member]),
+                now,
+            );
+        }
+    }
+
+    /// Returns whether the broker has started. Until then, the node sends nothing to its peers.
+    pub(super) fn is_started(&self) -> bool {
+        self.me.number > 0
     }
 
     /// Handles all timers that have fired. To get the resulting messages, call
@@ -157,6 +195,7 @@ impl Broker {
     /// this method passes the requests to the shard's leader, which may be this node.
     fn release_held_requests(&mut self, shard_index: usize, now: Instant) {
         if !self.shards[shard_index].requests.has_held_requests()
+            || !self.is_started()
             || !self.can_commit_soon(shard_index, now)
         {
             return;
@@ -176,21 +215,22 @@ impl Broker {
     }
 
     /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, the leader
-    /// must be neither restarted nor suspected. If this node is the leader, the same applies to every replica that has to
-    /// store the requests, and enough replicas must be in sync.
+    /// must be neither restarted nor suspected. If this node is the leader, every replica that has to store the requests
+    /// must have its disk and not be suspected, and enough replicas must be in sync.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
-        let is_unsuspected = |member: Member| {
-            !self.has_restarted(member) && !self.links[member.node].is_suspected(now)
-        };
+        let is_unsuspected = |node: usize| !self.links[node].is_suspected(now);
         match (&shard.leadership, &shard.role) {
             (None, _) => false,
             (Some(leadership), Role::Leader(_)) => {
                 leadership.in_sync.len() >= self.min_in_sync
-                    && shard.required_members().all(is_unsuspected)
+                    && shard
+                        .required_members()
+                        .all(|member| !self.has_lost_disk(member) && is_unsuspected(member.node))
             }
             (Some(leadership), Role::Follower(_)) => {
-                leadership.leader != self.me && is_unsuspected(leadership.leader)
+                let leader = leadership.leader;
+                leader != self.me && !self.has_restarted(leader) && is_unsuspected(leader.node)
             }
         }
     }
@@ -225,11 +265,14 @@ impl Broker {
     /// replicas and any replicas that are joining the in-sync set.
     fn raise_high_water_mark(&mut self, shard_index: usize, now: Instant) {
         let links = &self.links;
-        let incarnation_of = |node: usize| links[node].incarnation;
+        let member_on = |node: usize| Member {
+            node,
+            since: links[node].member_since,
+        };
         let committed_entries = self.shards[shard_index].raise_high_water_mark(
-            self.me,
+            self.my_member,
             self.min_in_sync,
-            incarnation_of,
+            member_on,
         );
         if committed_entries.is_empty() {
             return;
@@ -242,9 +285,13 @@ impl Broker {
             // `origin` is the node that received the client's request. The client is waiting, so notify `origin` of the
             // commit immediately. Skip the notification if `origin` commits entries on receipt anyway.
             let shard = &self.shards[shard_index];
-            if *origin != self.me
+            if origin.node != self.me.node
                 && !is_only_replica
-                && !shard.commits_on_receipt(self.me, *origin, self.min_in_sync)
+                && !shard.commits_on_receipt(
+                    self.my_member,
+                    self.member(origin.node),
+                    self.min_in_sync,
+                )
             {
                 self.links[origin.node].schedule_send_by(now);
             }
@@ -266,7 +313,9 @@ impl Broker {
     /// On the leader, returns the other replicas that must have an entry before it is committed.
     fn other_required_members(&self, shard_index: usize) -> Vec<Member> {
         let required = self.shards[shard_index].required_members();
-        required.filter(|member| *member != self.me).collect()
+        required
+            .filter(|member| *member != self.my_member)
+            .collect()
     }
 
     fn other_links(&mut self) -> impl Iterator<Item = &mut Link> {

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::Broker;
 use super::detector::MIN_LAG_LIMIT;
-use crate::hardened::leadership::Member;
+use crate::hardened::leadership::Incarnation;
 use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
 use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
@@ -28,7 +28,8 @@ impl Broker {
     fn build_batch(&mut self, node: usize, now: Instant) -> Option<Batch> {
         let link = &mut self.links[node];
         let mut batch = Batch {
-            incarnation: self.me.incarnation,
+            incarnation: self.me.number,
+            restarts_with_disk: self.me.number - self.my_member.since,
             to_incarnation: link.incarnation,
             received: link.highest_received,
             quorum_delay_ms: (self.quorum_delay > MIN_LAG_LIMIT)
@@ -121,9 +122,9 @@ impl Shard {
         };
         match &mut self.role {
             Role::Leader(leader) => {
-                let follower = Member {
+                let follower = Incarnation {
                     node,
-                    incarnation: link.incarnation,
+                    number: link.incarnation,
                 };
                 let Some(append) = leader.take_unsent(
                     follower,

@@ -9,6 +9,7 @@ use glomers::prelude::*;
 use super::Broker;
 use crate::hardened::journal::Payload;
 use crate::hardened::leadership::Leadership;
+use crate::hardened::registration::Registration;
 
 /// The maximum number of keys to display. The state is built after every message, so its size must be bounded.
 const MAX_DISPLAYED_KEYS: usize = 12;
@@ -16,7 +17,7 @@ const MAX_DISPLAYED_KEYS: usize = 12;
 /// An event that the node logs.
 #[derive(Debug)]
 pub(crate) enum Event {
-    Restarted { incarnation: u64 },
+    Restarted(Registration),
     NewRecord { shard: usize, record: Leadership },
     BackInSync,
 }
@@ -25,8 +26,15 @@ impl Event {
     /// Returns the log line. `nodes` lists the IDs of all nodes.
     pub(crate) fn describe(&self, nodes: &[NodeId]) -> String {
         match self {
-            Self::Restarted { incarnation } => {
-                format!("incarnation {incarnation} starts without data")
+            Self::Restarted(Registration {
+                incarnation,
+                member_since,
+            }) => {
+                if member_since < incarnation {
+                    format!("incarnation {incarnation} starts with its data")
+                } else {
+                    format!("incarnation {incarnation} starts without data")
+                }
             }
             Self::NewRecord { shard, record } => {
                 let in_sync: Vec<&str> = record
@@ -72,7 +80,7 @@ pub(crate) struct DisplayState {
 /// A summary of one key's log.
 #[derive(Debug, Default, Serialize)]
 struct DisplayLog {
-    /// The leader, or `None` if this node does not know the leader yet, for example right after a restart.
+    /// The leader, or `None` if this node does not know the leader yet, for example right after it has lost its disk.
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over as leader.
     in_sync: Vec<NodeId>,
@@ -129,12 +137,11 @@ impl Broker {
         let Some(leadership) = leadership else {
             return DisplayLog::default();
         };
-        // If this node has restarted, `in_sync` may still list its earlier incarnation. Omit that incarnation,
-        // because its data was lost in the restart.
+        // If this node has lost its disk, `in_sync` may still list the member that had it.
         let in_sync = leadership
             .in_sync
             .iter()
-            .filter(|member| member.node != self.me.node || **member == self.me);
+            .filter(|member| member.node != self.me.node || **member == self.my_member);
         DisplayLog {
             leader: Some(nodes[leadership.leader.node].clone()),
             in_sync: in_sync.map(|member| nodes[member.node].clone()).collect(),

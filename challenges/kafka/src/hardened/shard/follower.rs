@@ -47,6 +47,14 @@ impl Follower {
         }
     }
 
+    /// Creates the follower state after a restart, in which the stored number of entries match.
+    pub(super) fn restored(matched: usize) -> Self {
+        Self {
+            matched,
+            ..Self::default()
+        }
+    }
+
     /// Returns a batch that leaves no gap after the matched entries, if there is one.
     fn take_next_batch(&mut self) -> Option<AppendEntries> {
         let first = self.early_batches.first_entry()?;
@@ -127,7 +135,7 @@ fn high_water_mark_after(
         && !append.joining
         && is_sufficient_pair(
             leadership.in_sync.iter().copied(),
-            leadership.leader,
+            leadership.leader.node,
             me,
             min_in_sync,
         );
@@ -142,16 +150,11 @@ fn high_water_mark_after(
 mod tests {
     use super::*;
     use crate::hardened::journal::{Entry, Payload};
-    use crate::hardened::leadership::Leadership;
+    use crate::hardened::leadership::Incarnation;
 
-    const LEADER: Member = Member {
-        node: 0,
-        incarnation: 1,
-    };
-    const FOLLOWER: Member = Member {
-        node: 1,
-        incarnation: 1,
-    };
+    const LEADER: Incarnation = Incarnation { node: 0, number: 1 };
+    const THIS_NODE: Incarnation = Incarnation { node: 1, number: 1 };
+    const FOLLOWER: Member = Member { node: 1, since: 1 };
 
     /// Creates a shard in which this node is the only in-sync follower.
     fn sole_in_sync_follower() -> Shard {
@@ -160,10 +163,10 @@ mod tests {
             version: 1,
             epoch: 0,
             leader: LEADER,
-            in_sync: vec![LEADER, FOLLOWER],
+            in_sync: vec![Member { node: 0, since: 1 }, FOLLOWER],
         };
         // The cluster has three nodes.
-        shard.adopt(leadership, FOLLOWER, 3, Instant::now());
+        shard.adopt(leadership, THIS_NODE, 3, Instant::now());
         shard
     }
 
@@ -239,7 +242,7 @@ mod tests {
             base: 4,
             ..batch(0, 2, true)
         };
-        append.entries[1].origin = FOLLOWER;
+        append.entries[1].origin = THIS_NODE;
         let entries = append.entries.clone();
         shard.append_from_leader(append, FOLLOWER, 2);
         assert_eq!(shard.journal.tail(), entries);

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::congestion::Congestion;
 use crate::hardened::journal::{CommittedEntry, Journal};
-use crate::hardened::leadership::{Leadership, Member};
+use crate::hardened::leadership::{Incarnation, Leadership, Member};
 use crate::hardened::window::Window;
 use crate::hardened::wire::{Ack, AppendEntries, Prefix};
 
@@ -42,9 +42,18 @@ pub(crate) struct Progress {
     /// The version of the leadership record that the follower has acknowledged, or `None` before its first
     /// acknowledgement.
     acked_version: Option<u64>,
+    /// Whether the follower has restarted with its disk since its last acknowledgement. It is then sent the leader's state
+    /// even if that has not changed, so that it can tell whether it is up to date.
+    has_restarted: bool,
 }
 
 impl Progress {
+    /// Records that the follower has restarted. It still has the entries that it has acknowledged, but no later ones.
+    pub(crate) fn on_restart_with_disk(&mut self) {
+        self.window.rewind();
+        self.has_restarted = true;
+    }
+
     /// Returns whether the follower has acknowledged `leadership`.
     pub(crate) fn knows(&self, leadership: &Leadership) -> bool {
         self.acked_version >= Some(leadership.version)
@@ -118,7 +127,7 @@ impl Leader {
     /// mark are small, so every batch carries them until they are acknowledged.
     pub(crate) fn take_unsent(
         &mut self,
-        follower: Member,
+        follower: Incarnation,
         leadership: &Leadership,
         journal: &Journal,
         congestion: &mut Congestion,
@@ -138,6 +147,7 @@ impl Leader {
         let committed = journal.high_water_mark();
         let has_news = positions.start < journal.len()
             || progress.committed_acked < committed
+            || progress.has_restarted
             || !progress.knows(leadership);
         has_news.then(|| AppendEntries {
             version: leadership.version,
@@ -165,6 +175,7 @@ impl Leader {
         let was_blocked = !self.accepts_entries(follower, journal);
         let progress = &mut self.progress[follower];
         progress.window.acknowledge(ack.position);
+        progress.has_restarted = false;
         progress.committed_acked = progress.committed_acked.max(ack.committed);
         progress.acked_version = progress.acked_version.max(Some(ack.version));
         was_blocked
@@ -198,16 +209,16 @@ impl Shard {
         follower: Member,
         min_in_sync: usize,
     ) -> bool {
-        is_sufficient_pair(self.required_members(), me, follower, min_in_sync)
+        is_sufficient_pair(self.required_members(), me.node, follower, min_in_sync)
     }
 
     /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer
-    /// than `min_in_sync` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
+    /// than `min_in_sync` replicas are in sync. `member_on` returns the current member on each node.
     pub(crate) fn raise_high_water_mark(
         &mut self,
         me: Member,
         min_in_sync: usize,
-        incarnation_of: impl Fn(usize) -> u64,
+        member_on: impl Fn(usize) -> Member,
     ) -> Vec<CommittedEntry> {
         let (Role::Leader(leader), Some(current_record)) = (&self.role, &self.leadership) else {
             return Vec::new();
@@ -217,10 +228,8 @@ impl Shard {
         }
         let replicated_len = |member: Member| match leader.progress.get(member.node) {
             _ if member == me => self.journal.len(),
-            Some(progress) if incarnation_of(member.node) == member.incarnation => {
-                progress.window.acked()
-            }
-            // The member's node has restarted, and has therefore lost its entries.
+            Some(progress) if member_on(member.node) == member => progress.window.acked(),
+            // The member's node has lost its disk, or has not been heard from yet.
             _ => 0,
         };
         let high_water_mark = self
@@ -259,10 +268,7 @@ mod tests {
     #[test]
     fn caught_up_follower_is_sent_only_newer_leadership_records() {
         let now = Instant::now();
-        let follower = Member {
-            node: 1,
-            incarnation: 1,
-        };
+        let follower = Incarnation { node: 1, number: 1 };
         let unsent_version = |record| {
             idle_leader()
                 .take_unsent(

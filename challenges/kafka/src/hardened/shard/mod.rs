@@ -3,25 +3,30 @@
 //! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
 //! is committed once all in-sync replicas have it. Each in-sync replica therefore has every committed entry, and can
 //! become the leader without catching up first. Unlike in Raft, nodes neither vote nor compare their logs.
+//! Module [`durable`] defines what survives a restart.
 
+mod durable;
 mod follower;
 mod leader;
 
 use tokio::time::Instant;
 
+pub(super) use durable::ShardChange;
 pub(super) use follower::Follower;
 pub(super) use leader::Leader;
 pub(crate) use leader::Progress;
 
+use self::durable::Summary;
 use crate::hardened::journal::Journal;
-use crate::hardened::leadership::{Leadership, Member, Proposal};
+use crate::hardened::leadership::{Incarnation, Leadership, Member, Proposal};
 use crate::hardened::requests::Requests;
 use crate::hardened::wire::Prefix;
 
 /// One node's state for a shard.
 #[derive(Debug)]
 pub(super) struct Shard {
-    /// The latest leadership record that this node has seen. After a restart, it is `None` until a peer sends a record.
+    /// The latest leadership record that this node has seen. After the loss of a disk, it is `None` until a peer sends
+    /// a record.
     pub leadership: Option<Leadership>,
     /// A change to the leadership record that this node has proposed. The outcome is still unknown, so the change may
     /// already have taken effect.
@@ -29,6 +34,8 @@ pub(super) struct Shard {
     pub journal: Journal,
     pub requests: Requests,
     pub role: Role,
+    /// The state that was last stored.
+    stored: Summary,
 }
 
 /// A proposal whose outcome is not yet known.
@@ -55,6 +62,7 @@ impl Shard {
             journal: Journal::default(),
             requests: Requests::default(),
             role: Role::Follower(Follower::default()),
+            stored: Summary::default(),
         }
     }
 
@@ -64,7 +72,7 @@ impl Shard {
     pub(super) fn adopt(
         &mut self,
         new_record: Leadership,
-        me: Member,
+        me: Incarnation,
         node_count: usize,
         now: Instant,
     ) -> bool {
@@ -76,10 +84,7 @@ impl Shard {
         if is_new_epoch {
             // Mark all unanswered requests as unsent, so that they are sent to the new leader.
             self.requests.rewind();
-            let len = match &self.role {
-                Role::Leader(_) => self.journal.len(),
-                Role::Follower(follower) => follower.matched,
-            };
+            let len = self.matched();
             let inherited = epoch.map(|epoch| Prefix { epoch, len });
             self.role = if new_record.leader == me {
                 Role::Leader(Leader::new(&self.journal, inherited, node_count, now))
@@ -100,6 +105,14 @@ impl Shard {
         is_new_epoch
     }
 
+    /// Returns how many entries of the journal are known to match those of the current epoch's leader.
+    fn matched(&self) -> usize {
+        match &self.role {
+            Role::Leader(_) => self.journal.len(),
+            Role::Follower(follower) => follower.matched,
+        }
+    }
+
     /// Returns whether this node believes that it is the leader.
     pub(super) fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
@@ -114,23 +127,24 @@ impl Shard {
     }
 
     /// Returns the leader if it is another node. Returns `None` if this node is the leader or has no leadership record.
-    pub(super) fn remote_leader(&self) -> Option<Member> {
+    pub(super) fn remote_leader(&self) -> Option<Incarnation> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_leader()).then_some(leader)
     }
 }
 
-/// Returns whether `members` consists of exactly `a` and `b`, in either order, and two replicas are enough to commit.
+/// Returns whether `members` consists of exactly the leader's and `follower`, in either order, and two replicas are
+/// enough to commit.
 fn is_sufficient_pair(
     mut members: impl Iterator<Item = Member>,
-    a: Member,
-    b: Member,
+    leader_node: usize,
+    follower: Member,
     min_in_sync: usize,
 ) -> bool {
     let mut count = 0;
     members.all(|member| {
         count += 1;
-        member == a || member == b
+        member.node == leader_node || member == follower
     }) && count == 2
         && count >= min_in_sync
 }

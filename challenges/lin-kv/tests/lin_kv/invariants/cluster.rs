@@ -4,12 +4,13 @@
 
 use eddy_harness::simulation::ms;
 use lin_kv::Strategy;
-use raft::{Config, Disks, Options, StartMode};
+use raft::{Config, Options};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::check::Invariants;
 use super::{Replication, TermPlan};
+use storage::{Disks, StartMode};
 use test_support::controlled_node::ControlledNode;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide bugs in
@@ -48,7 +49,7 @@ impl Cluster {
             let node = ControlledNode::start(id, &NODES, move |cx| {
                 // The nodes are founders from the start, because the test drops the messages before each election.
                 let disk = Disks::default().open(cx.id(), &mut cx.rng());
-                let disk = || Ok(disk.with_start_mode(StartMode::Found));
+                let disk = disk.with_start_mode(StartMode::Found).into();
                 // Use a short request timeout, so that a write expires before the next election. Otherwise the `raft`
                 // crate would propose the write again to every new leader. The logs would then grow too long to check,
                 // because a node reports only the last few entries of its log.

@@ -1,13 +1,13 @@
 //! Stores a node's archive as files in a directory. The *archive* holds the orders that the node has evicted from
 //! memory.
 
-use std::fs::{self, File};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, ErrorKind, Write};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raft::DiskWriteFuture;
+use storage::{Disk, DiskWriteFuture};
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
@@ -24,6 +24,15 @@ impl Directory {
         Self(path.to_owned())
     }
 
+    /// Creates a file store in the directory of a node's disk.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the disk is simulated.
+    pub fn beside(disk: &dyn Disk) -> Self {
+        Self::new(disk.dir().expect("a real disk has a directory"))
+    }
+
     fn path(&self, number: FileNumber) -> PathBuf {
         self.0.join(format!("{PREFIX}{number}"))
     }
@@ -35,7 +44,13 @@ impl Files for Directory {
         let dir = self.0.clone();
         let path = self.path(number);
         let write = move || {
-            let mut file = BufWriter::new(File::create(&path)?);
+            let private_file = OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(true)
+                .mode(0o600)
+                .open(&path)?;
+            let mut file = BufWriter::new(private_file);
             fill(&mut file)?;
             file.flush()?;
             file.get_ref().sync_all()?;

@@ -27,8 +27,8 @@ use std::sync::Arc;
 #[cfg(unix)]
 pub use directory::Directory;
 pub use memory::MemoryFiles;
-use raft::DiskWriteFuture;
 use segment::{Item, Segment};
+use storage::DiskWriteFuture;
 
 use crate::hardened::shop::{Record, ShardId};
 

@@ -17,10 +17,11 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
+use ::storage::{Disk, StartMode};
 use glomers::prelude::*;
 use raft::{
-    AdmissionState, Config, Disk, Envelope, Note, Outbound, Output as RaftOutput, Packet,
-    Participant, Persistent, Raft, ReadId, Rpc, StartMode, Wal,
+    AdmissionState, Config, Envelope, Note, Outbound, Output as RaftOutput, Packet, Participant,
+    Persistent, Raft, ReadId, Rpc, Wal,
 };
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
@@ -109,7 +110,7 @@ impl Groups {
     /// with a different `placement` (the assignment of shards to nodes).
     pub(crate) fn new(
         cx: &Context,
-        disk: impl Disk,
+        disk: Box<dyn Disk>,
         files: impl Files,
         placement: Placement,
         options: &Options,

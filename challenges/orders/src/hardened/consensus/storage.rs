@@ -17,10 +17,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{
-    Disk, NODE_REPLACEMENT_HINT, Output as RaftOutput, Persistent, Record as RaftChange, Wal,
-};
+use raft::{LOG_FORMAT, Output as RaftOutput, Persistent, Record as RaftChange, Wal};
 use serde::{Deserialize, Serialize};
+use storage::Disk;
 
 use super::Groups;
 use super::layout::Layout;
@@ -60,7 +59,7 @@ pub(super) struct Recovered {
 /// and initial nodes). After finding corruption or a different layout, this function leaves all files unchanged.
 pub(super) fn recover(
     cx: &Context,
-    disk: impl Disk,
+    disk: Box<dyn Disk>,
     files: impl Files,
     layout: &Layout,
     min_compaction_bytes: u64,
@@ -71,13 +70,11 @@ pub(super) fn recover(
         WalEntry::Archive(listed_segments) => segments = listed_segments,
         WalEntry::Group(shard, change) => groups.entry(shard).or_default().replay(change),
     };
+    let hint = LOG_FORMAT.replacement_hint;
     let log_name = disk.name();
-    let to_error = |e: io::Error| {
-        Error::crash(format!(
-            "the archive beside {log_name}: {e}. {NODE_REPLACEMENT_HINT}"
-        ))
-    };
-    let log = Wal::scan(Box::new(disk), replay)?;
+    let to_error =
+        |e: io::Error| Error::crash(format!("the archive beside {log_name}: {e}. {hint}"));
+    let log = Wal::scan(disk, replay)?;
     let mismatch = match log.settings() {
         Some(stored_layout) => layout.describe_mismatch(&Layout::deserialize(stored_layout)?),
         None => layout.find_shard_conflict(&groups),
@@ -91,7 +88,7 @@ pub(super) fn recover(
     // must therefore have been lost. A crash alone cannot cause this state.
     if log.is_empty() && !files.numbers().map_err(to_error)?.is_empty() {
         return Err(Error::crash(format!(
-            "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {NODE_REPLACEMENT_HINT}"
+            "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {hint}"
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;

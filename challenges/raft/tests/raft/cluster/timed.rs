@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use raft::{Config, Raft, StartMode};
+use raft::{Config, Raft};
+use storage::StartMode;
 
 use super::{Cluster, InFlightMessage, Invariants, Op};
 

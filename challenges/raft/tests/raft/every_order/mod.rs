@@ -10,7 +10,7 @@
 mod search;
 mod server;
 
-use raft::StartMode::{self, Found, Infer, Rejoin};
+use storage::StartMode::{self, Found, Infer, Rejoin};
 
 use self::search::{Scope, search};
 

@@ -13,7 +13,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use raft::{DiskId, Founders, StartMode};
+use raft::{DiskId, Founders};
+use storage::StartMode;
 
 use super::server::{Message, Promises, SERVER_COUNT, Server, Start};
 

@@ -1,5 +1,5 @@
-//! A cluster of whole nodes in virtual time. The nodes run as they do without `--data-dir`: every start has an empty
-//! disk and [`StartMode::Optimistic`].
+//! A cluster of whole nodes in virtual time. The nodes run as they do without `--data-dir`: a node is a founder at its
+//! first start, and rejoins if it has lost its disk.
 //!
 //! Eddy's simulation would end the run when a node exits, and cannot delay the messages of one link. The searches of
 //! `restarts.rs` need both.
@@ -9,19 +9,20 @@ pub(crate) mod node;
 mod search;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{ms, secs};
 use glomers::{Context, Link, Seams, serve};
-use raft::{Appended, Disks, Envelope, LogEnd, Note, Options, Replica, Rpc, StartMode, Term};
+use raft::{Appended, Envelope, LogEnd, Note, Options, Replica, Rpc, Term};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
+use storage::{Disks, StartMode};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -46,6 +47,9 @@ struct State {
     rng: ChaCha8Rng,
     /// The nodes that have been started, and have not been killed since.
     processes: BTreeMap<usize, Process>,
+    disks: BTreeMap<usize, Disks>,
+    /// The nodes whose disks replace lost ones.
+    replaced: BTreeSet<usize>,
     /// For a sender and a receiver, the time before which no message arrives.
     stalls: BTreeMap<(usize, usize), Instant>,
     /// The leader of the highest term so far.
@@ -105,6 +109,8 @@ impl LiveCluster {
                 state: Rc::new(RefCell::new(State {
                     rng: ChaCha8Rng::from_rng(&mut rng),
                     processes: BTreeMap::new(),
+                    disks: BTreeMap::new(),
+                    replaced: BTreeSet::new(),
                     stalls: BTreeMap::new(),
                     leader: None,
                     has_traffic: false,
@@ -123,7 +129,13 @@ impl LiveCluster {
         })
     }
 
-    /// Starts a node with an empty disk.
+    /// Gives a node an empty disk for its next start.
+    pub(crate) fn lose_disk(&self, node: usize) {
+        let mut state = self.state.borrow_mut();
+        state.disks.remove(&node);
+        state.replaced.insert(node);
+    }
+
     pub(crate) fn start(&self, node: usize) {
         let (link, input, mut output) = Link::in_memory();
         let log = Rc::new(RefCell::new(String::new()));
@@ -133,11 +145,20 @@ impl LiveCluster {
             log: log_line.clone(),
             ..Seams::simulated(self.state.borrow_mut().rng.random())
         };
-        let disks = Disks::new(self.conditions.sync_time);
+        let new_disks = Disks::new(self.conditions.sync_time);
+        let disks = self
+            .state
+            .borrow_mut()
+            .disks
+            .entry(node)
+            .or_insert(new_disks)
+            .clone();
+        let is_replacement = self.state.borrow().replaced.contains(&node);
         let make_node = move |cx: &Context| {
-            let disk = disks
-                .open(cx.id(), &mut cx.rng())
-                .with_start_mode(StartMode::Optimistic);
+            let mut disk = disks.for_node(cx);
+            if is_replacement {
+                disk = disk.with_start_mode(StartMode::Rejoin);
+            }
             Replica::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT)).map(ListNode)
         };
         let task = spawn_local(async move {

@@ -155,8 +155,11 @@ fn built_in_faults() -> Vec<FaultSpec> {
         FaultSpec::new("kill", || Kill::of(Target::Minority))
             .describe(
                 "kill",
-                "nodes are killed and started again, without their memory",
+                "a minority of the nodes is killed and started again, without its memory",
             )
+            .recorded_as("kill", "start"),
+        FaultSpec::new("kill-all", || Kill::of(Target::All))
+            .describe("kill of all nodes", "all nodes are killed at once and started again, without their memory")
             .recorded_as("kill", "start"),
         FaultSpec::new("pause", || Pause::of(Target::Minority))
             .describe("pause", "nodes stop and continue later, with their memory")

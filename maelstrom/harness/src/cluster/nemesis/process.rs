@@ -17,6 +17,8 @@ pub enum Target {
     One,
     /// A random minority of the nodes. At least one node is selected, even in a cluster of one or two nodes.
     Minority,
+    /// All nodes.
+    All,
     /// The node with this index.
     Node(usize),
 }
@@ -26,6 +28,7 @@ impl Target {
         match self {
             Target::One => random_subset(node_count, 1, rng),
             Target::Minority => random_subset(node_count, node_count.saturating_sub(1) / 2, rng),
+            Target::All => (0..node_count).collect(),
             Target::Node(node) => vec![node],
         }
     }
@@ -34,6 +37,7 @@ impl Target {
         match self {
             Target::One => Value::keyword("one"),
             Target::Minority => Value::keyword("minority"),
+            Target::All => Value::keyword("all"),
             Target::Node(node) => Value::from(node),
         }
     }
@@ -44,6 +48,7 @@ impl fmt::Display for Target {
         match self {
             Target::One => f.write_str("one"),
             Target::Minority => f.write_str("minority"),
+            Target::All => f.write_str("all"),
             Target::Node(node) => write!(f, "n{node}"),
         }
     }

@@ -4,9 +4,10 @@ mod calibration;
 
 use std::time::Duration;
 
-use broadcast::{Broadcast, Windows};
+use broadcast::{Strategy, Windows};
 use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
+use storage::Storage;
 
 use super::contrast::Trend;
 use super::*;
@@ -105,7 +106,7 @@ fn main_trends(builds: &[Vec<Measurement>]) -> [Trend; 3] {
 fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
     let mut builds = [kafka::Strategy::CompareAndSet, kafka::Strategy::Leader].map(|step| {
         simulate_build("5c", 2, step as u64, move |cx| {
-            step.node(cx, kafka::Settings::default())
+            step.node(cx, Storage::volatile(), kafka::Settings::default())
         })
     });
     assert_eq!(main_trends(&builds)[0], Trend::Lower);
@@ -139,7 +140,9 @@ fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
             round: Duration::from_millis(round_ms),
             ..Windows::balanced()
         };
-        simulate_build("3d", 10, round_ms, move |cx| Broadcast::new(cx, windows))
+        simulate_build("3d", 10, round_ms, move |cx| {
+            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+        })
     });
     assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);
 }

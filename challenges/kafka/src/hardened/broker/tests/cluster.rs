@@ -17,14 +17,15 @@ use super::faults::FaultRates;
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::{Entry, Payload};
-use crate::hardened::leadership::{Leadership, Member, Proposal};
+use crate::hardened::leadership::{Incarnation, Leadership, Member, Proposal};
+use crate::hardened::registration::Registration;
 use crate::hardened::wire::{AppendEntries, Batch};
 
 /// A call to lin-kv that performs a compare-and-set on a leadership record. The call may take effect after its caller
 /// has been killed.
 pub(super) struct LinKvCall {
     /// The calling node and its incarnation number, which increases with each restart.
-    caller: Member,
+    caller: Incarnation,
     pub proposal: Proposal,
     /// The time of the call's next event: first its execution, then the arrival of its reply.
     next_event_at: Instant,
@@ -70,8 +71,10 @@ pub(super) struct SimulatedCluster {
     settings: Settings,
     /// The broker on each node, or `None` while the node is down.
     pub brokers: Vec<Option<Broker>>,
-    /// How many times each node has started.
-    pub incarnations: Vec<u64>,
+    /// The registration of each node's latest incarnation.
+    registrations: Vec<Registration>,
+    /// The changes that each node has stored, as JSON, or `None` if the node has lost its disk and is still down.
+    pub disks: Vec<Option<Vec<String>>>,
     /// The restart time of each node. It matters only while the node is down.
     pub restart_at: Vec<Instant>,
     /// The nodes that have been killed at least once.
@@ -105,9 +108,9 @@ pub(super) struct SimulatedCluster {
     pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The client messages that were acknowledged, indexed by key and then by offset.
     pub acked_messages: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// Maps `(receiver, shard)` to the most recent join announcement that has arrived. An announcement is stored as
+    /// Maps `(receiver, its incarnation, shard)` to the most recent join announcement that has arrived. An announcement is stored as
     /// `(version of the leadership record, journal position at the end of the batch)`.
-    join_announcements: BTreeMap<(Member, usize), (u64, usize)>,
+    join_announcements: BTreeMap<(usize, u64, usize), (u64, usize)>,
     pub counts: EventCounts,
 }
 
@@ -120,7 +123,7 @@ impl SimulatedCluster {
         };
         let start_broker = |node| {
             let mut broker = Broker::new(node, node_count, settings);
-            broker.start(1, now);
+            broker.start(Registration::with_new_disk(1), now);
             Some(broker)
         };
         let initial_record = |shard| Leadership::initial(shard, node_count, replicas);
@@ -130,7 +133,8 @@ impl SimulatedCluster {
             rates,
             settings,
             brokers: (0..node_count).map(start_broker).collect(),
-            incarnations: vec![1; node_count],
+            registrations: vec![Registration::with_new_disk(1); node_count],
+            disks: vec![Some(Vec::new()); node_count],
             restart_at: vec![now; node_count],
             crashed_nodes: BTreeSet::new(),
             scheduled_kills: Vec::new(),
@@ -161,10 +165,7 @@ impl SimulatedCluster {
         self.inject_faults();
         for node in 0..self.brokers.len() {
             if self.brokers[node].is_none() && self.restart_at[node] <= self.now {
-                self.incarnations[node] += 1;
-                let mut broker = Broker::new(node, self.brokers.len(), self.settings);
-                broker.start(self.incarnations[node], self.now);
-                self.brokers[node] = Some(broker);
+                self.restart(node);
             }
             if self.rng.random_bool(send_probability) {
                 self.submit_random_request(node);
@@ -181,6 +182,20 @@ impl SimulatedCluster {
         self.check_invariants();
     }
 
+    fn restart(&mut self, node: usize) {
+        let last = self.registrations[node];
+        self.registrations[node] = match self.disks[node] {
+            Some(_) => last.restarted(),
+            None => Registration::with_new_disk(last.incarnation + 1),
+        };
+        let mut broker = Broker::new(node, self.brokers.len(), self.settings);
+        for json in self.disks[node].get_or_insert_default() {
+            broker.replay(serde_json::from_str(json).expect("a change can be deserialized"));
+        }
+        broker.start(self.registrations[node], self.now);
+        self.brokers[node] = Some(broker);
+    }
+
     fn submit_random_request(&mut self, node: usize) {
         if let Some(broker) = &mut self.brokers[node] {
             let key = self.rng.random_range(0..8).to_string();
@@ -195,12 +210,20 @@ impl SimulatedCluster {
         }
     }
 
-    /// Hands a broker's outgoing batches to the network. Also starts a lin-kv call for each record change that the
-    /// broker proposes.
+    /// Stores a broker's changes, and hands its outgoing batches to the network. Also starts a lin-kv call for each record
+    /// change that the broker proposes.
     fn flush_output(&mut self, node: usize) {
         let Some(broker) = &mut self.brokers[node] else {
             return;
         };
+        let disk = self.disks[node]
+            .as_mut()
+            .expect("a running node has a disk");
+        disk.extend(
+            broker
+                .take_changes()
+                .map(|change| serde_json::to_string(&change).expect("a change can be serialized")),
+        );
         let due_batches = broker.take_due_batches(self.now);
         let proposals: Vec<_> = std::iter::from_fn(|| broker.take_proposal()).collect();
         for (to, batch) in due_batches {
@@ -223,7 +246,7 @@ impl SimulatedCluster {
         for proposal in proposals {
             let delay = self.rng.random_range(0..=2 * self.rates.max_delay_ms);
             self.lin_kv_calls.push(LinKvCall {
-                caller: self.member(node),
+                caller: self.incarnation(node),
                 proposal,
                 next_event_at: self.now + Duration::from_millis(delay),
                 reply: None,
@@ -267,11 +290,11 @@ impl SimulatedCluster {
     /// was overtaken and the receiver has uncommitted entries beyond the batch's end. `append` is the part of the batch
     /// that concerns `shard`.
     fn count_overtaken_batch(&mut self, to: usize, shard: usize, append: &AppendEntries) {
-        let receiver = self.member(to);
+        let incarnation = self.registrations[to].incarnation;
         let end = append.end_position();
         let announcement = self
             .join_announcements
-            .entry((receiver, shard))
+            .entry((to, incarnation, shard))
             .or_default();
         if append.joining {
             *announcement = (*announcement).max((append.version, end));
@@ -307,7 +330,7 @@ impl SimulatedCluster {
                 continue;
             };
             let node = call.caller.node;
-            let is_same_incarnation = self.member(node) == call.caller;
+            let is_same_incarnation = self.incarnation(node) == call.caller;
             if let (Some(broker), true) = (&mut self.brokers[node], is_same_incarnation) {
                 match reply {
                     Some(leadership) => broker.on_proposal_decided(&call.proposal, leadership, now),
@@ -318,11 +341,14 @@ impl SimulatedCluster {
         }
     }
 
+    fn incarnation(&self, node: usize) -> Incarnation {
+        let number = self.registrations[node].incarnation;
+        Incarnation { node, number }
+    }
+
     pub(super) fn member(&self, node: usize) -> Member {
-        Member {
-            node,
-            incarnation: self.incarnations[node],
-        }
+        let since = self.registrations[node].member_since;
+        Member { node, since }
     }
 
     /// Applies a proposal if the stored record still equals `proposal.from`. Returns the resulting record.

@@ -7,13 +7,14 @@ use super::single_broker::{SingleBroker, empty_batch};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Payload;
+use crate::hardened::registration::Registration;
 use crate::hardened::wire::Batch;
 
 #[test]
 fn displayed_state_has_only_the_most_recent_keys() {
     let now = Instant::now();
     let mut broker = Broker::new(0, 1, Settings::default());
-    broker.start(1, now);
+    broker.start(Registration::with_new_disk(1), now);
     for key in (0..=150).chain([7]) {
         broker.submit(key.to_string().into(), Payload::Msg(1.into()), now);
     }
@@ -27,7 +28,7 @@ fn displayed_state_has_only_the_most_recent_keys() {
 fn poll_is_limited_in_bytes_but_returns_a_message_of_any_size() {
     let now = Instant::now();
     let mut broker = Broker::new(0, 1, Settings::default());
-    broker.start(1, now);
+    broker.start(Registration::with_new_disk(1), now);
     for (key, count, bytes) in [("a", 9, 200_000), ("b", 9, 200_000), ("c", 2, 1_100_000)] {
         for _ in 0..count {
             broker.submit(key.into(), Payload::Msg("x".repeat(bytes).into()), now);

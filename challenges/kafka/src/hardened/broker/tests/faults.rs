@@ -29,8 +29,12 @@ pub(super) struct FaultRates {
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
-    /// How many different nodes may be killed, at any moment and as often as the rates say. With `None`, any node may
-    /// be killed as long as every shard keeps an in-sync replica.
+    /// Fraction of kills that the node's disk survives. Such a kill can hit any node at any moment.
+    pub kept_disks: f64,
+    /// Probability per millisecond that all nodes are killed, and keep their disks.
+    pub blackouts: f64,
+    /// How many different nodes may lose their disks, at any moment and as often as the rates say. With `None`, any node
+    /// may do so as long as every shard keeps an in-sync replica.
     pub crash_budget: Option<usize>,
     /// When a follower joins the in-sync replicas, the probability that the leader is killed right afterward.
     pub leader_kills: f64,
@@ -70,6 +74,9 @@ impl SimulatedCluster {
         if self.rng.random_bool(self.rates.kills) {
             let node = self.rng.random_range(0..node_count);
             self.kill(node);
+        }
+        if self.rates.blackouts > 0.0 && self.rng.random_bool(self.rates.blackouts) {
+            (0..node_count).for_each(|node| self.stop(node));
         }
         let now = self.now;
         let due_kills: Vec<_> = self
@@ -127,34 +134,41 @@ impl SimulatedCluster {
     }
 
     fn kill(&mut self, node: usize) {
+        if self.rates.kept_disks > 0.0 && self.rng.random_bool(self.rates.kept_disks) {
+            return self.stop(node);
+        }
         let is_allowed = match self.rates.crash_budget {
             Some(budget) => self.crashed_nodes.contains(&node) || self.crashed_nodes.len() < budget,
             None => self.is_safe_to_kill(node),
         };
         if is_allowed {
             self.crashed_nodes.insert(node);
-            self.counts.kills += 1;
-            self.brokers[node] = None;
-            // Half of the restarts are so quick that no peer has suspected the node.
-            let max_downtime_ms = if self.rng.random_bool(0.5) {
-                50
-            } else {
-                MAX_DOWNTIME_MS
-            };
-            let downtime_ms = self.rng.random_range(0..max_downtime_ms);
-            self.restart_at[node] = self.now + Duration::from_millis(downtime_ms);
+            self.disks[node] = None;
+            self.stop(node);
         }
     }
 
-    /// Returns whether every shard has a running in-sync replica other than `node`. DESIGN.md
+    fn stop(&mut self, node: usize) {
+        self.counts.kills += 1;
+        self.brokers[node] = None;
+        // Half of the restarts are so quick that no peer has suspected the node.
+        let max_downtime_ms = if self.rng.random_bool(0.5) {
+            50
+        } else {
+            MAX_DOWNTIME_MS
+        };
+        let downtime_ms = self.rng.random_range(0..max_downtime_ms);
+        self.restart_at[node] = self.now + Duration::from_millis(downtime_ms);
+    }
+
+    /// Returns whether every shard has an in-sync replica with its disk, other than `node`. DESIGN.md
     /// guarantees that no data is lost as long as such a replica survives.
     fn is_safe_to_kill(&self, node: usize) -> bool {
         let has_survivor = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {
-                let is_running = self.brokers[member.node].is_some();
                 member.node != node
-                    && is_running
-                    && member.incarnation == self.incarnations[member.node]
+                    && self.disks[member.node].is_some()
+                    && *member == self.member(member.node)
             })
         };
         // A lin-kv call that is still in flight may install its proposed record, so check those records too.

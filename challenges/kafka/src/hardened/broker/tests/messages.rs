@@ -5,7 +5,7 @@
 
 use tokio::time::Instant;
 
-use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
+use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of, first_member_on};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::{Entry, Payload};
@@ -86,7 +86,7 @@ fn broker_after_leader_change(node: usize) -> SingleBroker {
     assert_eq!(fixture.take_batch_for(0).forwarded.len(), 1);
     let new_record = fixture.leadership().with_new_leader(
         first_incarnation_of(1),
-        vec![first_incarnation_of(1), first_incarnation_of(2)],
+        vec![first_member_on(1), first_member_on(2)],
     );
     fixture.broker.adopt(0, new_record, fixture.now);
     fixture
@@ -125,7 +125,7 @@ fn follower_replies_with_leadership_record_only_if_ack_is_stale() {
     let mut n0 = SingleBroker::start(0, 3);
     let new_record = n0.leadership().with_new_leader(
         first_incarnation_of(1),
-        vec![first_incarnation_of(1), first_incarnation_of(2)],
+        vec![first_member_on(1), first_member_on(2)],
     );
     n0.broker.adopt(0, new_record.clone(), n0.now);
     // `n0` is now a follower in epoch 1, so only the ack from epoch 0 is stale.

@@ -38,6 +38,8 @@ const FAULTS: FaultRates = FaultRates {
     slowdowns: 0.0001,
     heals: 0.0008,
     kills: 0.0004,
+    kept_disks: 0.0,
+    blackouts: 0.0,
     crash_budget: None,
     leader_kills: 0.3,
     lin_kv_errors: 0.05,
@@ -126,6 +128,25 @@ fn committed_entries_survive_any_crashes_of_a_minority() {
         };
         let replicas = Settings::default().replicas_for(nodes);
         assert_replicas_agree(nodes, replicas, rates, 0.005);
+    }
+}
+
+#[test]
+fn committed_entries_survive_restarts_of_any_or_all_nodes() {
+    for (nodes, replicas, kept_disks) in [
+        (2, 2, 1.0),
+        (3, 1, 1.0),
+        (3, 2, 0.7),
+        (3, 3, 0.7),
+        (5, 3, 0.7),
+    ] {
+        let rates = FaultRates {
+            kills: 0.001,
+            kept_disks,
+            blackouts: 0.0001,
+            ..FAULTS
+        };
+        assert_replicas_agree(nodes, replicas, rates, 0.01);
     }
 }
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::single_broker::{empty_batch, first_incarnation_of};
+use super::single_broker::{empty_batch, first_incarnation_of, first_member_on};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Proposal};
+use crate::hardened::registration::Registration;
 use crate::hardened::shard::PendingProposal;
 
 const TICK: Duration = Duration::from_millis(50);
@@ -41,7 +42,7 @@ fn out_of_sync_broker(now: Instant) -> Broker {
     let node_count = 3;
     let incarnation = 1;
     let mut broker = Broker::new(node, node_count, settings);
-    broker.start(incarnation, now);
+    broker.start(Registration::with_new_disk(incarnation), now);
     broker.receive(0, empty_batch(2), now);
     broker
 }
@@ -57,9 +58,7 @@ fn proposal_is_retried_after_a_lin_kv_error() {
         "the proposal may have taken effect"
     );
     assert_eq!(next_proposal(&mut broker, &mut now), first_proposal);
-    let current_record = first_proposal
-        .from
-        .with_in_sync(vec![first_incarnation_of(0)]);
+    let current_record = first_proposal.from.with_in_sync(vec![first_member_on(0)]);
     broker.on_proposal_decided(&first_proposal, current_record.clone(), now);
     assert!(broker.shards[0].pending.is_none());
     assert_eq!(broker.shards[0].leadership, Some(current_record));
@@ -73,11 +72,11 @@ fn outcome_of_old_proposal_does_not_clear_new_proposal() {
     let first_proposal = next_proposal(&mut broker, &mut now);
     let new_record: Leadership = first_proposal
         .from
-        .with_in_sync(vec![first_incarnation_of(0), first_incarnation_of(2)]);
+        .with_in_sync(vec![first_member_on(0), first_member_on(2)]);
     broker.adopt(0, new_record.clone(), now);
     let takeover = Proposal {
         shard: 0,
-        to: new_record.with_new_leader(first_incarnation_of(2), vec![first_incarnation_of(2)]),
+        to: new_record.with_new_leader(first_incarnation_of(2), vec![first_member_on(2)]),
         from: new_record,
     };
     broker.shards[0].pending = Some(PendingProposal {

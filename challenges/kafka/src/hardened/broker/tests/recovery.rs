@@ -2,7 +2,7 @@
 //!
 //! `empty_batch(n)` creates a batch from a broker in its `n`th incarnation.
 
-use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
+use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of, first_member_on};
 use crate::hardened::wire::Batch;
 
 /// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Now `n2` is the only
@@ -12,7 +12,7 @@ fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
     let mut n0 = SingleBroker::start(0, 3);
     let new_record = n0.leadership().with_new_leader(
         first_incarnation_of(1),
-        vec![first_incarnation_of(1), first_incarnation_of(2)],
+        vec![first_member_on(1), first_member_on(2)],
     );
     n0.broker.adopt(0, new_record.clone(), n0.now);
     // This batch comes from the second incarnation of `n1`, which shows that `n1` has restarted.

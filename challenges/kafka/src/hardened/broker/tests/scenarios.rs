@@ -79,7 +79,13 @@ impl SimulatedCluster {
         }
     }
 
+    /// Stops a node, which loses its disk.
     pub(super) fn stop_for(&mut self, node: usize, duration_ms: u64) {
+        self.disks[node] = None;
+        self.stop_with_disk_for(node, duration_ms);
+    }
+
+    fn stop_with_disk_for(&mut self, node: usize, duration_ms: u64) {
         self.brokers[node] = None;
         self.restart_at[node] = self.now + Duration::from_millis(duration_ms);
     }
@@ -159,22 +165,44 @@ fn leader_that_reaches_only_one_follower_gives_way_for_good() {
 
 #[test]
 fn rolling_restart_restores_the_initial_placement() {
-    for node_count in [3, 5] {
+    for (node_count, keeps_disks) in [(3, false), (3, true), (5, false), (5, true)] {
         let mut cluster = SimulatedCluster::healthy(node_count);
         for node in 0..node_count {
-            cluster.stop_for(node, 700 * node as u64);
+            let downtime_ms = 700 * node as u64;
+            if keeps_disks {
+                cluster.stop_with_disk_for(node, downtime_ms);
+            } else {
+                cluster.stop_for(node, downtime_ms);
+            }
             let is_back = (0..6000).any(|_| {
                 cluster.step(0.02);
                 cluster.brokers[node]
                     .as_ref()
                     .is_some_and(|broker| !broker.is_recovering)
             });
-            assert!(is_back, "n{node}");
+            assert!(
+                is_back,
+                "n{node} of {node_count}, keeps its disk: {keeps_disks}"
+            );
         }
         cluster.run(1000, 0.02);
         cluster.assert_initial_placement();
         cluster.assert_converges();
     }
+}
+
+#[test]
+fn follower_that_restarts_with_its_disk_stays_in_sync_and_is_sent_no_entry_again() {
+    let mut cluster = SimulatedCluster::healthy(3);
+    cluster.run(2000, 0.05);
+    cluster.run(1000, 0.0);
+    let sent_before = cluster.entries_sent_to[2];
+    cluster.stop_with_disk_for(2, 100);
+    cluster.run(3000, 0.0);
+    assert!(sent_before > 50 && cluster.entries_sent_to[2] == sent_before);
+    let versions = cluster.lin_kv_records.iter().map(|record| record.version);
+    // Only its own shard has changed, in which it has taken over from its previous incarnation.
+    assert_eq!(Vec::from_iter(versions), [0, 0, 1]);
 }
 
 #[test]

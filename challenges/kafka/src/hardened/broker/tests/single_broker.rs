@@ -7,7 +7,8 @@ use tokio::time::Instant;
 
 use crate::Settings;
 use crate::hardened::broker::Broker;
-use crate::hardened::leadership::{Leadership, Member};
+use crate::hardened::leadership::{Incarnation, Leadership, Member};
+use crate::hardened::registration::Registration;
 use crate::hardened::wire::{Ack, Batch};
 
 const TICK: Duration = Duration::from_millis(10);
@@ -17,15 +18,16 @@ pub(super) struct SingleBroker {
     pub now: Instant,
 }
 
-/// Returns the identity of `node` in its first incarnation.
-pub(super) fn first_incarnation_of(node: usize) -> Member {
-    Member {
-        node,
-        incarnation: 1,
-    }
+pub(super) fn first_incarnation_of(node: usize) -> Incarnation {
+    Incarnation { node, number: 1 }
 }
 
-/// Creates an empty batch whose sender has the given incarnation.
+/// Returns `node` with its first disk.
+pub(super) fn first_member_on(node: usize) -> Member {
+    Member { node, since: 1 }
+}
+
+/// Creates an empty batch whose sender has the given incarnation, and a disk that was new in that incarnation.
 pub(super) fn empty_batch(incarnation: u64) -> Batch {
     Batch {
         incarnation,
@@ -52,7 +54,7 @@ impl SingleBroker {
     pub(super) fn start(node: usize, node_count: usize) -> Self {
         let now = Instant::now();
         let mut broker = Broker::new(node, node_count, Settings::default());
-        broker.start(1, now);
+        broker.start(Registration::with_new_disk(1), now);
         broker.take_due_batches(now);
         Self { broker, now }
     }

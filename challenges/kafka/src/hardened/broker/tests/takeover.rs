@@ -7,10 +7,13 @@
 
 use tokio::time::Instant;
 
-use super::single_broker::{SingleBroker, caught_up_batch, empty_batch, first_incarnation_of};
+use super::single_broker::{
+    SingleBroker, caught_up_batch, empty_batch, first_incarnation_of, first_member_on,
+};
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Payload;
 use crate::hardened::leadership::{Leadership, Member};
+use crate::hardened::registration::Registration;
 use crate::hardened::settings::Settings;
 use crate::hardened::wire::{AppendEntries, Batch};
 
@@ -33,7 +36,7 @@ fn first_follower_takes_over_from_an_unreachable_leader() {
     let mut n1 = SingleBroker::start(1, 3);
     let expected = n1.leadership().with_new_leader(
         first_incarnation_of(1),
-        vec![first_incarnation_of(1), first_incarnation_of(2)],
+        vec![first_member_on(1), first_member_on(2)],
     );
     assert_eq!(n1.run_until_proposal(800, &[2]), None);
     assert_eq!(n1.run_until_proposal(1000, &[2]), Some(expected));
@@ -52,7 +55,7 @@ fn isolated_follower_does_not_take_over() {
 fn leader_that_missed_its_own_takeover_gets_the_record() {
     let mut n2 = SingleBroker::start(2, 3);
     let old_record = n2.leadership();
-    let in_sync = [1, 2].map(first_incarnation_of).into();
+    let in_sync = [1, 2].map(first_member_on).into();
     let new_record = old_record.with_new_leader(first_incarnation_of(1), in_sync);
     let batch_with = |record: &Leadership| Batch {
         leaderships: vec![(0, record.clone())],
@@ -102,7 +105,7 @@ fn takeover_keeps_unreachable_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
         .run_until_proposal(7000, &[3])
         .expect("n1 takes over, because n3 replies and can become its follower");
-    assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
+    assert_eq!(record.in_sync, [1, 0, 2].map(first_member_on));
 }
 
 #[test]
@@ -132,7 +135,7 @@ fn node_that_has_the_journal_replaces_a_restarted_follower() {
     n0.receive(3, caught_up_batch(1));
     n0.receive(1, empty_batch(2));
     let record = n0.run_until_proposal(10, &[]).expect("n3 joins at once");
-    assert_eq!(record.in_sync, [0, 2, 3].map(first_incarnation_of));
+    assert_eq!(record.in_sync, [0, 2, 3].map(first_member_on));
 }
 
 /// `n1` acknowledges every batch, but never the entry.
@@ -142,7 +145,7 @@ fn follower_that_answers_without_progress_is_dropped() {
     n0.broker.submit(KEY.into(), Payload::Msg(1.into()), n0.now);
     n0.receive(2, ack_of_first_entry());
     let record = n0.run_until_proposal(1000, &[1, 2]).expect("n0 drops n1");
-    assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
+    assert_eq!(record.in_sync, [0, 2].map(first_member_on));
 }
 
 #[test]
@@ -150,7 +153,7 @@ fn entry_commits_when_the_joining_node_that_it_waits_for_dies() {
     let mut n0 = SingleBroker::start(0, 3);
     let pair = n0
         .leadership()
-        .with_in_sync([0, 1].map(first_incarnation_of).into());
+        .with_in_sync([0, 1].map(first_member_on).into());
     n0.broker.adopt(0, pair, n0.now);
     let (_, mut offset) = n0.broker.submit(KEY.into(), Payload::Msg(1.into()), n0.now);
     assert_eq!(n0.run_until_proposal(100, &[1, 2]), None);
@@ -178,7 +181,7 @@ fn minority_waits_for_the_majority_to_act_first() {
     let record = n0
         .run_until_proposal(1000, &[1])
         .expect("n0 stops waiting for the unreachable majority");
-    assert_eq!(record.in_sync, [0, 1].map(first_incarnation_of));
+    assert_eq!(record.in_sync, [0, 1].map(first_member_on));
 }
 
 #[test]
@@ -186,7 +189,7 @@ fn leader_drops_an_unreachable_follower() {
     let record = SingleBroker::start(0, 3)
         .run_until_proposal(2000, &[2])
         .expect("n0 proposes to remove the unreachable n1");
-    assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
+    assert_eq!(record.in_sync, [0, 2].map(first_member_on));
 }
 
 /// The leader loses contact with `n1`, and 200 ms later with `n2`. The silence of `n1` therefore reaches the usual
@@ -214,7 +217,7 @@ fn only_a_new_record_produces_a_log_line() {
     assert!(take_log_lines(&mut n2.broker).is_empty());
     let new_record = n2.leadership().with_new_leader(
         first_incarnation_of(1),
-        vec![first_incarnation_of(1), first_incarnation_of(2)],
+        vec![first_member_on(1), first_member_on(2)],
     );
     n2.broker.adopt(0, new_record, n2.now);
     let line = "shard 0, version 1: led by b in epoch 1, in sync [b, c]";
@@ -225,9 +228,10 @@ fn only_a_new_record_produces_a_log_line() {
 fn restarted_node_logs_once_that_no_shard_lacks_a_replica() {
     let now = Instant::now();
     let mut n3 = Broker::new(3, 4, Settings::default());
-    n3.start(2, now);
-    let [n0, n1, n2, old_n3] = [0, 1, 2, 3].map(first_incarnation_of);
-    let new_n3 = n3.me;
+    n3.start(Registration::with_new_disk(2), now);
+    let [n0, n1, n2, old_n3] = [0, 1, 2, 3].map(first_member_on);
+    let new_n3 = n3.my_member;
+    n3.take_due_batches(now);
     let mut record = Leadership::initial(0, 4, 3);
     let mut is_logged_after = |shard, in_sync: &[Member], joining| {
         record = record.with_in_sync(in_sync.to_vec());
@@ -245,6 +249,7 @@ fn restarted_node_logs_once_that_no_shard_lacks_a_replica() {
         let batch = Batch {
             leaderships: vec![(shard, record.clone())],
             appended: vec![(shard, append)],
+            received: 1,
             ..empty_batch(1)
         };
         n3.receive(0, batch, now);

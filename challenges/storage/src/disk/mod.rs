@@ -1,28 +1,29 @@
-//! Raft's persistent storage. A *disk* is a single file that supports two kinds of write: appending bytes, and
-//! replacing the whole contents.
+//! A *disk* is a single file that supports two kinds of write: appending bytes, and replacing the whole contents.
 //!
 //! Appended bytes are durable once [`sync`](Disk::sync) has completed. If the node crashes before then, the file may
 //! keep all of those bytes, only a prefix, or none.
 //!
 //! [`FileDisk`] uses a real file. [`MemoryDisk`] simulates a disk, including the effects of a power loss.
 
+#[cfg(unix)]
 mod file;
 mod memory;
+#[cfg(unix)]
 mod node_dir;
-mod temp_dir;
+mod start_mode;
+#[cfg(unix)]
+mod synced_length;
 
-use std::future::Future;
 use std::io;
+use std::path::Path;
 use std::pin::Pin;
 
+#[cfg(unix)]
 pub use file::FileDisk;
-pub use memory::{Disks, MemoryDisk};
-
-use crate::admission::StartMode;
-
-/// The advice at the end of every error message about damaged data.
-pub const NODE_REPLACEMENT_HINT: &str = "To replace this node, move its directory away and restart it with `--start \
-    rejoin` while the other nodes run. It then recovers its data from them";
+pub use memory::{Disks, Losses, MemoryDisk};
+#[cfg(unix)]
+pub(crate) use node_dir::{Durability, create_private_dir};
+pub use start_mode::StartMode;
 
 /// A future that resolves when a disk write is durable.
 pub type DiskWriteFuture<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
@@ -31,6 +32,11 @@ pub type DiskWriteFuture<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>
 pub trait Disk: 'static {
     /// Returns the name that identifies this disk in diagnostic messages.
     fn name(&self) -> String;
+
+    /// Returns the node's directory, in which the node may store other files. A simulated disk has none.
+    fn dir(&self) -> Option<&Path> {
+        None
+    }
 
     /// Returns what the node should do if this disk is empty. The default implementation returns [`StartMode::Infer`].
     fn start_mode(&self) -> StartMode {
@@ -63,4 +69,10 @@ pub trait Disk: 'static {
 
     /// Replaces the contents durably and atomically. After a crash, the file holds either the old or the new contents.
     fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_>;
+}
+
+impl<D: Disk> From<D> for Box<dyn Disk> {
+    fn from(disk: D) -> Self {
+        Box::new(disk)
+    }
 }

@@ -1,9 +1,10 @@
-//! The operator's choice between founding a cluster and rejoining one.
+//! The choice between founding a cluster and rejoining one.
 
 use clap::ValueEnum;
 
 /// What a node does if its disk is empty. An empty disk alone does not tell a first start from a lost disk, but the
-/// operator knows the difference. The mode has no effect on a node that is already a member of a cluster.
+/// operator knows the difference, and so does a test. The mode has no effect on a node that is already a member of a
+/// cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum StartMode {
     /// Found a cluster if all other nodes report that they have no data, and otherwise rejoin theirs.
@@ -13,6 +14,16 @@ pub enum StartMode {
     Found,
     /// Recover the data from the other nodes, and never found a cluster. For a node that replaces a lost one.
     Rejoin,
-    /// Like `found`, but rejoin if another node remembers an earlier disk of this node. For a test, whose disks are new.
-    Optimistic,
+}
+
+impl StartMode {
+    /// Returns the mode for a disk that lasts exactly as long as a test. Such a disk is empty only if the node has never
+    /// promised anything. Otherwise the node goes by what it has stored.
+    pub(crate) fn in_a_test(is_disk_empty: bool) -> Self {
+        if is_disk_empty {
+            Self::Found
+        } else {
+            Self::Infer
+        }
+    }
 }

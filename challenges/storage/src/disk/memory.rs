@@ -6,10 +6,10 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use glomers::Context;
 use rand::{Rng, RngExt};
 
-use super::{Disk, DiskWriteFuture};
-use crate::admission::StartMode;
+use super::{Disk, DiskWriteFuture, StartMode};
 
 /// The disks of a cluster, one per node. Clones share the same disks, so the code that restarts a node can give the
 /// node its previous disk.
@@ -53,6 +53,13 @@ impl Disks {
     /// Sets the duration of future syncs.
     pub fn set_sync_time(&self, sync_time: Duration) {
         self.sync_time.set(sync_time);
+    }
+
+    /// Opens the disk of a starting node, with the start mode of a program that gets no options.
+    pub fn for_node(&self, cx: &Context) -> MemoryDisk {
+        let disk = self.open(cx.id(), &mut cx.rng());
+        let is_empty = disk.contents.borrow().durable_bytes.is_empty();
+        disk.with_start_mode(StartMode::in_a_test(is_empty))
     }
 
     /// Opens a node's disk. Only a random prefix of the unsynced bytes survives, as if the node had just crashed.

@@ -1,0 +1,38 @@
+//! Tests that the hardened solution keeps every acknowledged write on its disk.
+
+use g_set::{ROUND, Strategy};
+use glomers::{AnyNode, Context, Result};
+use serde_json::json;
+use storage::Storage;
+use test_support::claims::crashes;
+use test_support::durability::{Subject, count_from_zero};
+
+use crate::claims::challenge;
+
+fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, storage, ROUND)
+}
+
+fn subject() -> Subject {
+    Subject {
+        program: env!("CARGO_BIN_EXE_g-set"),
+        make_node,
+        write: |number| json!({"type": "add", "element": number}),
+        read: json!({"type": "read"}),
+        count_writes: |reply| count_from_zero(reply["value"].as_array().unwrap()),
+    }
+}
+
+test_support::durability_tests!(subject());
+
+#[test]
+#[ignore = "slow"]
+fn crashes_that_tear_a_write_lose_nothing() {
+    crashes::assert_survives_torn_writes(&challenge(), make_node);
+}
+
+#[test]
+#[ignore = "slow"]
+fn mutant_that_replies_before_it_writes_is_caught() {
+    crashes::assert_catches_reply_before_write(&challenge(), make_node);
+}

@@ -1,0 +1,38 @@
+//! Tests that the hardened solution keeps every acknowledged write on its disk.
+
+use glomers::{AnyNode, Context, Result};
+use pn_counter::{ROUND, Strategy};
+use serde_json::json;
+use storage::Storage;
+use test_support::claims::crashes;
+use test_support::durability::Subject;
+
+use crate::claims::challenge;
+
+fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, storage, ROUND)
+}
+
+fn subject() -> Subject {
+    Subject {
+        program: env!("CARGO_BIN_EXE_pn-counter"),
+        make_node,
+        write: |_| json!({"type": "add", "delta": -1}),
+        read: json!({"type": "read"}),
+        count_writes: |reply| -reply["value"].as_i64().unwrap() as usize,
+    }
+}
+
+test_support::durability_tests!(subject());
+
+#[test]
+#[ignore = "slow"]
+fn crashes_that_tear_a_write_lose_nothing() {
+    crashes::assert_survives_torn_writes(&challenge(), make_node);
+}
+
+#[test]
+#[ignore = "slow"]
+fn mutant_that_replies_before_it_writes_is_caught() {
+    crashes::assert_catches_reply_before_write(&challenge(), make_node);
+}
