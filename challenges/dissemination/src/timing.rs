@@ -20,7 +20,7 @@ pub(crate) const INITIAL_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// How long a node may take to hear from its hub when a whole cluster starts. The hub allows twice as long for the reply.
 ///
-/// With less, a busy cluster sends needless requests. With more, a restarted node stays empty for longer.
+/// With less, a busy cluster sends needless requests. With more, a restarted node catches up later.
 pub(crate) const STARTUP: Duration = Duration::from_millis(600);
 
 /// The time between the exchanges of a stranded node while new values keep coming. A value waits for up to two of them.

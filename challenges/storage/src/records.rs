@@ -1,4 +1,5 @@
-//! A log of JSON records, with *group commit*: all records that arrive during one sync share the next.
+//! A log of JSON records, with *group commit*. A write begins only when something waits for a record, and takes all
+//! records that have been appended since the previous write.
 //!
 //! A frame holds one record per line. The first line of the log is a [`Header`].
 
@@ -39,7 +40,7 @@ struct Header {
 #[derive(Default)]
 struct Shared {
     state: RefCell<State>,
-    has_next_write: Notify,
+    is_write_needed: Notify,
 }
 
 #[derive(Default)]
@@ -111,7 +112,7 @@ impl<R: Serialize + DeserializeOwned> RecordLog<R> {
         })
     }
 
-    /// Appends a record, which becomes durable soon afterward.
+    /// Appends a record. It stays in memory until the next [`sync`](Self::sync) or [`after_sync`](Self::after_sync).
     ///
     /// # Panics
     ///
@@ -127,7 +128,6 @@ impl<R: Serialize + DeserializeOwned> RecordLog<R> {
             push_line(&mut write.lines, &self.header);
         }
         push_line(&mut write.lines, record);
-        self.shared.has_next_write.notify_one();
     }
 
     /// If the log has grown enough, replaces all records with those that `snapshot` returns. Call this right after
@@ -149,11 +149,16 @@ impl<R: Serialize + DeserializeOwned> RecordLog<R> {
     /// Runs `action` once all records that have been appended so far are durable, which may be at once. Actions run in
     /// the order of the calls.
     pub fn after_sync(&self, action: impl FnOnce() + 'static) {
-        if let Some(waiting) = self.shared.state.borrow_mut().waiting_for_last_write() {
+        let mut state = self.shared.state.borrow_mut();
+        if let Some(write) = &mut state.next_write {
+            write.waiting.push(Box::new(action));
+            self.shared.is_write_needed.notify_one();
+        } else if let Some(waiting) = &mut state.waiting_for_current_write {
             waiting.push(Box::new(action));
-            return;
+        } else {
+            drop(state);
+            action();
         }
-        action();
     }
 
     /// Waits until all records that have been appended so far are durable.
@@ -167,21 +172,13 @@ impl<R: Serialize + DeserializeOwned> RecordLog<R> {
     }
 }
 
-impl State {
-    /// Returns the actions that wait for the newest record, or `None` if that record is durable.
-    fn waiting_for_last_write(&mut self) -> Option<&mut Vec<Action>> {
-        let waiting_for_next_write = self.next_write.as_mut().map(|write| &mut write.waiting);
-        waiting_for_next_write.or(self.waiting_for_current_write.as_mut())
-    }
-}
-
 impl Header {
     /// Returns why this node cannot use a log with the `stored` header, or `None` if it can.
     fn describe_mismatch(&self, stored: &Self) -> Option<String> {
         if stored.version != self.version {
             Some(format!(
                 "has format version {}, but this program reads version {}: refusing to start. Use the release that \
-                 wrote it, or a later one",
+                 wrote it",
                 stored.version, self.version
             ))
         } else if stored.node != self.node || stored.nodes != self.nodes {
@@ -208,7 +205,7 @@ fn push_line(lines: &mut Vec<u8>, value: &impl Serialize) {
 /// Writes one frame after another, until the disk fails.
 async fn write_frames(shared: Rc<Shared>, mut log: Log, cx: Context) {
     loop {
-        shared.has_next_write.notified().await;
+        shared.is_write_needed.notified().await;
         let Some(write) = shared.state.borrow_mut().next_write.take() else {
             continue;
         };

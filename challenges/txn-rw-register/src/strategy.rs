@@ -26,7 +26,7 @@ pub enum Strategy {
     Clocks,
     /// The one-file solution: the last write wins, and writes are replicated in batches.
     Simple,
-    /// The hardened solution: replicate periodically. A restart loses the writes that no other node has yet.
+    /// The hardened solution: write each transaction to disk, and replicate periodically.
     #[value(alias = "rounds")]
     Hardened,
 }

@@ -99,7 +99,7 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Payload;
 use crate::hardened::records::Record;
-use crate::hardened::registration::{DiskHistory, Registration};
+use crate::hardened::registration::{DiskHistory, PeerDisk, Registration};
 use crate::hardened::throttle::Throttle;
 use crate::hardened::wire::Batch;
 
@@ -161,7 +161,10 @@ enum Message<'a> {
 pub(crate) struct Kafka {
     broker: RefCell<Broker>,
     log: RecordLog<Record>,
+    /// What the disk held when the node started.
     disk_history: DiskHistory,
+    /// For each peer, the `member_since` of its latest disk in `log`.
+    stored_peers: RefCell<BTreeMap<usize, u64>>,
     /// Notified when the broker has started.
     start_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
@@ -196,6 +199,13 @@ impl Kafka {
         let node = Self {
             broker: RefCell::new(broker),
             log,
+            stored_peers: RefCell::new(
+                disk_history
+                    .peers
+                    .iter()
+                    .map(|(node, disk)| (*node, disk.member_since))
+                    .collect(),
+            ),
             disk_history,
             start_signal: Notify::new(),
             timer_signal: Notify::new(),
@@ -205,7 +215,7 @@ impl Kafka {
         };
         if is_single_node {
             // Without peers, the disk alone can number the incarnations.
-            let last = disk_history.last_registration;
+            let last = node.disk_history.last_registration;
             node.start_broker(
                 last.map_or(Registration::with_new_disk(1), Registration::restarted),
                 cx,
@@ -322,6 +332,7 @@ impl Kafka {
         for (node, mut batch) in broker.take_due_batches(now) {
             // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
             batch.word = cx.is_watched().then(|| batch.describe());
+            batch.disk = Some(self.disk_history.id);
             let cx = cx.clone();
             self.log
                 .after_sync(move || cx.send(&cx.nodes()[node], &Message::Batch(&batch)));
@@ -349,7 +360,7 @@ impl Kafka {
         self.log.sync().await;
         let records = self.broker.borrow().records();
         let registration = loop {
-            match registration::register(cx, self.disk_history, &records).await {
+            match registration::register(cx, &self.disk_history, &records).await {
                 Ok(registration) => break registration,
                 Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
             }
@@ -414,6 +425,20 @@ impl Kafka {
         }
     }
 
+    /// Stores which disk the sender of a batch has, if that is news.
+    fn store_peer_disk(&self, sender: usize, batch: &Batch) {
+        let member_since = batch.member_since();
+        let mut stored_peers = self.stored_peers.borrow_mut();
+        let stored_since = stored_peers.entry(sender).or_default();
+        if let Some(id) = batch.disk
+            && member_since > *stored_since
+        {
+            *stored_since = member_since;
+            self.log
+                .append(&Record::Peer(sender, PeerDisk { id, member_since }));
+        }
+    }
+
     async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
         self.wait_for_start().await;
         let sender = cx
@@ -421,6 +446,7 @@ impl Kafka {
             .iter()
             .position(|node| **node == *cx.sender())
             .ok_or_else(|| Error::abort("only brokers send batches"))?;
+        self.store_peer_disk(sender, &batch);
         self.update_broker(cx, |broker| broker.receive(sender, batch, Instant::now()));
         Ok(())
     }

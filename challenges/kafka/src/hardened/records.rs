@@ -3,11 +3,13 @@
 //! Journals are never truncated below their high-water marks, so hardly any record becomes obsolete, and the log is not
 //! compacted.
 
+use std::collections::BTreeMap;
+
 use glomers::prelude::*;
 use storage::{Disk, RecordLog};
 
 use crate::hardened::broker::Broker;
-use crate::hardened::registration::{DiskHistory, Registration};
+use crate::hardened::registration::{DiskHistory, PeerDisk, Registration};
 use crate::hardened::shard::ShardChange;
 
 /// The version of the stored records. It must change whenever the JSON form of a [`Record`] does.
@@ -20,6 +22,8 @@ pub(super) enum Record {
     Disk(u32),
     /// The start of an incarnation.
     Registration(Registration),
+    /// The index of a peer, and its latest disk.
+    Peer(usize, PeerDisk),
     Shard(ShardChange),
 }
 
@@ -31,9 +35,11 @@ pub(super) fn recover(
 ) -> Result<(RecordLog<Record>, DiskHistory)> {
     let mut stored_id = None;
     let mut last_registration = None;
+    let mut peers = BTreeMap::new();
     let log = RecordLog::open(cx, disk, FORMAT_VERSION, |record| match record {
         Record::Disk(id) => stored_id = Some(id),
         Record::Registration(registration) => last_registration = Some(registration),
+        Record::Peer(node, disk) => _ = peers.insert(node, disk),
         Record::Shard(change) => broker.replay(change),
     })?;
     let id = stored_id.unwrap_or_else(|| {
@@ -44,6 +50,7 @@ pub(super) fn recover(
     let history = DiskHistory {
         id,
         last_registration,
+        peers,
     };
     Ok((log, history))
 }

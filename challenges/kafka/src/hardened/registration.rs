@@ -1,10 +1,15 @@
 //! Registers a starting node in lin-kv, which numbers its incarnations and remembers its disk.
+//!
+//! lin-kv ends with its test, but a data directory may outlive it. The nodes then *restore* lin-kv from their disks.
+
+use std::collections::BTreeMap;
 
 use glomers::prelude::*;
+use serde::de::DeserializeOwned;
 
 use crate::hardened::leadership::{self, Leadership};
 
-/// How often a node asks lin-kv whether a peer has restored its records.
+/// How often a node asks lin-kv for a peer's progress in a restore.
 const RESTORE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Who a process is.
@@ -35,11 +40,19 @@ impl Registration {
 }
 
 /// What a node's disk says about its earlier incarnations.
-#[derive(Clone, Copy)]
 pub(super) struct DiskHistory {
     /// A random number. It is durable before the node registers, so a crash at any moment leaves the same member.
     pub id: u32,
     pub last_registration: Option<Registration>,
+    /// The latest disk of each peer that this node has heard from, by node index.
+    pub peers: BTreeMap<usize, PeerDisk>,
+}
+
+/// The disk of a peer. Only lin-kv can tell a replaced disk from a node's first, so a restore has to check them.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct PeerDisk {
+    pub id: u32,
+    pub member_since: u64,
 }
 
 /// A node's entry in lin-kv.
@@ -60,12 +73,13 @@ struct NodeEntry {
 /// # Errors
 ///
 /// Returns an error if lin-kv reports a non-transient error. An incarnation may have been registered anyway.
+/// [Stops the node](Context::fail) if a restore finds that a peer has lost its disk.
 pub(super) async fn register(
     cx: &Context,
-    disk: DiskHistory,
+    disk: &DiskHistory,
     records: &[(usize, Leadership)],
 ) -> Result<Registration> {
-    let key = format!("kafka/incarnations/{}", cx.id());
+    let key = entry_key(cx.id());
     let token = cx.rng().random();
     let first_entry = NodeEntry {
         registration: disk
@@ -99,7 +113,7 @@ pub(super) async fn register(
         }
         let entry = cx.lin_kv().update(&key, next_entry).await?;
         if entry.predates_lin_kv {
-            restore_records(cx, records).await?;
+            restore(cx, disk, records).await?;
         }
         Ok(entry.registration)
     })
@@ -108,22 +122,62 @@ pub(super) async fn register(
 
 /// Gives lin-kv the records that it has forgotten, and waits until all peers have done so. Any of them may have the only
 /// copy of a shard's latest record, and a takeover from an older one could lose committed entries.
-async fn restore_records(cx: &Context, records: &[(usize, Leadership)]) -> Result<()> {
-    let key_of = |node: &str| format!("kafka/restored/{node}");
+async fn restore(cx: &Context, disk: &DiskHistory, records: &[(usize, Leadership)]) -> Result<()> {
     for (shard, record) in records {
         leadership::restore(cx, *shard, record).await?;
     }
-    cx.lin_kv().write(key_of(cx.id()), true).await?;
-    for peer in cx.peers() {
-        let mut has_logged = false;
-        while cx.lin_kv().read::<bool>(key_of(peer)).await?.is_none() {
-            if !std::mem::replace(&mut has_logged, true) {
-                cx.log(&format!(
-                    "the data directory is older than lin-kv, so this node waits until {peer} has started with its data"
-                ));
-            }
-            cx.sleep(RESTORE_POLL_INTERVAL).await;
+    let mut restoring_nodes = Vec::new();
+    for (index, node) in cx.nodes().iter().enumerate() {
+        let entry: NodeEntry = wait_for_key(cx, &entry_key(node), node).await?;
+        if disk
+            .peers
+            .get(&index)
+            .is_some_and(|known| known.is_lost(entry))
+        {
+            let error = Error::crash(format!(
+                "{node} has lost its data, and so has lin-kv: refusing to start, since committed messages may be \
+                 missing. Put the directory of {node} back, or empty those of all nodes"
+            ));
+            cx.fail(error.clone());
+            return Err(error);
         }
+        // A node that never registered before has no records.
+        restoring_nodes.extend(entry.predates_lin_kv.then_some(node));
+    }
+    cx.lin_kv().write(restored_key(cx.id()), true).await?;
+    for node in restoring_nodes {
+        wait_for_key::<bool>(cx, &restored_key(node), node).await?;
     }
     Ok(())
+}
+
+impl PeerDisk {
+    /// Returns whether the peer has registered with another disk that does not count as a later member.
+    fn is_lost(self, entry: NodeEntry) -> bool {
+        entry.disk != self.id && entry.registration.member_since <= self.member_since
+    }
+}
+
+/// Returns the value of a key in lin-kv, once `writer` has created it.
+async fn wait_for_key<T: DeserializeOwned>(cx: &Context, key: &str, writer: &str) -> Result<T> {
+    let mut has_logged = false;
+    loop {
+        if let Some(value) = cx.lin_kv().read(key).await? {
+            return Ok(value);
+        }
+        if !std::mem::replace(&mut has_logged, true) {
+            cx.log(&format!(
+                "the data directory is older than lin-kv, so this node waits for {writer}"
+            ));
+        }
+        cx.sleep(RESTORE_POLL_INTERVAL).await;
+    }
+}
+
+fn entry_key(node: &str) -> String {
+    format!("kafka/incarnations/{node}")
+}
+
+fn restored_key(node: &str) -> String {
+    format!("kafka/restored/{node}")
 }

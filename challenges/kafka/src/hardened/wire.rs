@@ -25,6 +25,9 @@ pub(crate) struct Batch {
     /// How many earlier incarnations have had the sender's disk.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) restarts_with_disk: u64,
+    /// The random ID of the sender's disk. The node sets it, and the broker does not use it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) disk: Option<u32>,
     /// The receiver's incarnation number, or 0 if the sender does not know it. The receiver ignores a message that is
     /// addressed to one of its earlier incarnations.
     pub(super) to_incarnation: u64,
@@ -62,6 +65,11 @@ fn is_zero(number: &u64) -> bool {
 }
 
 impl Batch {
+    /// Returns the number of the first incarnation that had the sender's disk.
+    pub(super) fn member_since(&self) -> u64 {
+        self.incarnation.saturating_sub(self.restarts_with_disk)
+    }
+
     /// Returns a short label for the most important part of the message.
     pub(super) fn describe(&self) -> String {
         let mut appends = self.appended.iter().map(|(_, append)| append);

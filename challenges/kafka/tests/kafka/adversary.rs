@@ -49,8 +49,7 @@ fn assert_strategy_survives(strategy: Strategy, traffic: Traffic) {
     });
 }
 
-/// The in-sync strategy replicates its logs, so it tolerates one killed node. `crate::swarm::run` runs that strategy
-/// and kills one node at a random time. The adversary itself kills no nodes.
+/// `crate::swarm::run` runs the hardened solution, and kills all nodes at a random time. The adversary itself kills no nodes.
 #[test]
 #[ignore = "a long search"]
 fn in_sync_strategy_survives_adversary_and_one_kill() {

@@ -57,17 +57,21 @@ fn isolate(at: Duration, node: &str, others: [&str; 2]) -> (Duration, Command) {
     )
 }
 
-fn run(cluster: Simulation, mut timeline: Timeline) -> Run {
+fn run(cluster: Simulation, timeline: Timeline) -> Run {
+    let run = try_run(cluster, timeline);
+    assert!(run.failure().is_none(), "{:?}", run.failure());
+    run
+}
+
+fn try_run(cluster: Simulation, mut timeline: Timeline) -> Run {
     timeline.sort_by_key(|(at, _)| *at);
     let commands = timeline
         .into_iter()
         .map(|(at, command)| ScheduledCommand { at, command });
-    let run = cluster
+    cluster
         .record_all_messages()
         .commands(Schedule::new(commands))
-        .run(Load::of(workload::Kafka).rate(0.0).time_limit(secs(12)));
-    assert!(run.failure().is_none(), "{:?}", run.failure());
-    run
+        .run(Load::of(workload::Kafka).rate(0.0).time_limit(secs(12)))
 }
 
 /// Returns the values of `field` in the replies that clients were sent between two times, or the code of each error.
@@ -131,17 +135,20 @@ fn restarted_node_that_is_cut_off_refuses_to_list_offsets_until_it_has_caught_up
     }
 }
 
+/// Returns a cluster with a new lin-kv, and with disks that may be old.
+fn three_nodes_on(disks: &Disks, seed: Seed) -> Simulation {
+    let make_node =
+        |cx: &Context, storage| Strategy::Hardened.node(cx, storage, Settings::default());
+    Simulation::new(seed).nodes(3, disks.clone().give_to(make_node))
+}
+
 /// In the first run, n0 is dropped and misses a message, so its records are outdated. In the second, it starts first, and
 /// lin-kv is empty.
 #[test]
 fn disks_open_under_a_new_lin_kv_once_all_nodes_have_restored_their_records() {
     for_seeds(3, |seed| {
         let disks = Disks::new(ms(1));
-        let cluster = || {
-            let make_node =
-                |cx: &Context, storage| Strategy::Hardened.node(cx, storage, Settings::default());
-            Simulation::new(seed).nodes(3, disks.clone().give_to(make_node))
-        };
+        let cluster = || three_nodes_on(&disks, seed);
         let mut timeline = send_and_commit();
         let node = "n0".to_owned();
         timeline.extend([(secs(3), Command::Kill { node }), send(secs(6), 1, 12)]);
@@ -169,4 +176,47 @@ fn disks_open_under_a_new_lin_kv_once_all_nodes_have_restored_their_records() {
         assert_eq!(replies(&run, secs(1), secs(3), "offset"), [11]);
         assert_eq!(replies(&run, secs(10), secs(11), "offset"), [3]);
     });
+}
+
+/// A new lin-kv takes n2 for the first member on its node. The second attempt finds its registration on the new disk.
+#[test]
+fn nodes_stop_under_a_new_lin_kv_if_a_peer_has_lost_its_disk() {
+    let disks = Disks::default();
+    run(three_nodes_on(&disks, Seed(1)), send_and_commit());
+    disks.damage("n2", Vec::clear);
+    for seed in [2, 3] {
+        let run = try_run(three_nodes_on(&disks, Seed(seed)), send_and_commit());
+        let failure = format!("{:?}", run.failure());
+        assert!(failure.contains("n2 has lost its data"), "{failure}");
+        assert!(!replies(&run, secs(0), secs(12), "offset").contains(&json!(0)));
+    }
+}
+
+#[test]
+fn node_that_never_ran_does_not_hold_up_a_start_under_a_new_lin_kv() {
+    let disks = Disks::default();
+    let first_disks = disks.clone();
+    let make_node = move |cx: &Context| {
+        // The program `memory` ignores batches, as a node does that is down.
+        let strategy = if cx.id() == "n2" {
+            Strategy::Memory
+        } else {
+            Strategy::Hardened
+        };
+        strategy.node(cx, (&first_disks).into(), Settings::default())
+    };
+    let kill = (
+        ms(0),
+        Command::Kill {
+            node: "n2".to_owned(),
+        },
+    );
+    let first_run = try_run(
+        Simulation::new(Seed(1)).nodes(3, make_node),
+        vec![kill, send(secs(9), 0, 10)],
+    );
+    assert_eq!(replies(&first_run, secs(9), secs(10), "offset"), [0]);
+
+    let second_run = run(three_nodes_on(&disks, Seed(2)), vec![send(secs(9), 2, 11)]);
+    assert_eq!(replies(&second_run, secs(9), secs(10), "offset"), [1]);
 }

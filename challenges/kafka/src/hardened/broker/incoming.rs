@@ -62,7 +62,7 @@ impl Broker {
         // Leadership records may still name the node's previous incarnation or disk, so review them immediately.
         self.review_at = now;
         let link = &mut self.links[node];
-        let member_since = batch.incarnation.saturating_sub(batch.restarts_with_disk);
+        let member_since = batch.member_since();
         if batch.incarnation > 1 {
             for leader in self.shards.iter_mut().filter_map(Shard::leader_mut) {
                 if member_since == link.member_since {
