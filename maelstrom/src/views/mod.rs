@@ -183,6 +183,7 @@ fn describe_network(spec: &TestSpec) -> Vec<String> {
     }
     parts.extend(spec.config.faults().iter().map(|fault| match &**fault {
         "partition" => "partitions".to_owned(),
+        "kill-all" => "restarts of all nodes".to_owned(),
         "pause-first" => "first node paused".to_owned(),
         other => format!("{other} faults"),
     }));

@@ -1,9 +1,13 @@
 //! Tests that the hardened solution keeps every acknowledged write on its disk.
 
 use broadcast::{Strategy, Windows};
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::Faults;
+use eddy_harness::simulation::{Load, Simulation, for_seeds, secs};
+use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use serde_json::json;
-use storage::Storage;
+use storage::{Disks, Storage};
 use test_support::claims::crashes;
 use test_support::durability::{Subject, count_from_zero};
 
@@ -35,4 +39,29 @@ fn crashes_that_tear_a_write_lose_nothing() {
 #[ignore = "slow"]
 fn mutant_that_replies_before_it_writes_is_caught() {
     crashes::assert_catches_reply_before_write(&challenge(), make_node);
+}
+
+#[test]
+fn kill_all_loses_values_only_without_disks() {
+    for_seeds(3, |seed| {
+        let run = |cluster: Simulation| {
+            let fault = Faults::default()
+                .find("kill-all")
+                .unwrap()
+                .schedule(secs(2));
+            let run = cluster.nemesis(fault).run(
+                Load::of(workload::Broadcast)
+                    .rate(20.0)
+                    .time_limit(secs(15)),
+            );
+            assert!(run.kills() >= 10 && run.kills() % 5 == 0, "{}", run.kills());
+            run
+        };
+        run(Simulation::new(seed).nodes(5, Disks::default().give_to(make_node))).assert_valid();
+        let forgetful_node = |cx: &Context| make_node(cx, Storage::volatile());
+        let verdict = run(Simulation::new(seed).nodes(5, forgetful_node))
+            .results()
+            .verdict();
+        assert_eq!(verdict, Verdict::Invalid);
+    });
 }

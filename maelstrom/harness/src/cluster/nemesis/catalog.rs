@@ -146,8 +146,13 @@ impl Faults {
     }
 }
 
+/// The mean time for which `kill-all` leaves the nodes dead. A client that sends to a dead node waits for its timeout, so
+/// a longer outage would stall all clients, and leave too few operations for a verdict.
+const KILL_ALL_DOWNTIME: Duration = Duration::from_millis(5);
+
 fn built_in_faults() -> Vec<FaultSpec> {
     let delay = || Delays::of(0.1, Duration::from_secs(1));
+    let kill_all = || Kill::of(Target::All);
     let pause_first = || Pause::of(Target::Node(0));
     vec![
         FaultSpec::new("partition", Partition::any)
@@ -158,9 +163,12 @@ fn built_in_faults() -> Vec<FaultSpec> {
                 "a minority of the nodes is killed and started again, without its memory",
             )
             .recorded_as("kill", "start"),
-        FaultSpec::new("kill-all", || Kill::of(Target::All))
-            .describe("kill of all nodes", "all nodes are killed at once and started again, without their memory")
-            .recorded_as("kill", "start"),
+        FaultSpec {
+            build_schedule: Arc::new(move |interval| kill_all().every_for(interval, KILL_ALL_DOWNTIME)),
+            ..FaultSpec::new("kill-all", kill_all)
+                .describe("kill of all nodes", "all nodes are killed together and started again at once, without their memory")
+                .recorded_as("kill", "start")
+        },
         FaultSpec::new("pause", || Pause::of(Target::Minority))
             .describe("pause", "nodes stop and continue later, with their memory")
             .recorded_as("pause", "resume"),
