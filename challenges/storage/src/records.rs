@@ -14,7 +14,7 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::{Disk, Format, Log};
 
-/// A smaller log is never compacted. It is read in about 10 ms, so more rewrites would not speed up a restart.
+/// A smaller log is never compacted. It is read in about 20 ms, so more rewrites would not speed up a restart.
 const MIN_COMPACTION_BYTES: u64 = 1024 * 1024;
 
 /// A node's durable records, of type `R`.
