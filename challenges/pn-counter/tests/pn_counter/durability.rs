@@ -4,7 +4,6 @@ use glomers::{AnyNode, Context, Result};
 use pn_counter::{ROUND, Strategy};
 use serde_json::json;
 use storage::Storage;
-use test_support::claims::crashes;
 use test_support::durability::Subject;
 
 use crate::claims::challenge;
@@ -23,16 +22,4 @@ fn subject() -> Subject {
     }
 }
 
-test_support::durability_tests!(subject());
-
-#[test]
-#[ignore = "slow"]
-fn crashes_that_tear_a_write_lose_nothing() {
-    crashes::assert_survives_torn_writes(&challenge(), make_node);
-}
-
-#[test]
-#[ignore = "slow"]
-fn mutant_that_replies_before_it_writes_is_caught() {
-    crashes::assert_catches_reply_before_write(&challenge(), make_node);
-}
+test_support::durability_tests!(subject(), challenge());

@@ -33,10 +33,11 @@ pub struct Subject {
     pub count_writes: fn(&Value) -> usize,
 }
 
-/// Defines the tests of a [`Subject`].
+/// Defines the tests of a [`Subject`]. The second argument is its [`Challenge`](crate::claims::Challenge), for the searches
+/// in larger clusters.
 #[macro_export]
 macro_rules! durability_tests {
-    ($subject:expr) => {
+    ($subject:expr, $challenge:expr) => {
         $crate::durability_tests!($subject;
             no_reply_precedes_the_sync,
             killed_process_keeps_every_acknowledged_write,
@@ -45,6 +46,18 @@ macro_rules! durability_tests {
             damaged_log_is_refused_and_left_untouched,
             directory_of_the_first_format_opens
         );
+
+        #[test]
+        #[ignore = "slow"]
+        fn crashes_that_tear_a_write_lose_nothing() {
+            $crate::claims::crashes::assert_survives_torn_writes(&$challenge, $subject.make_node);
+        }
+
+        #[test]
+        #[ignore = "slow"]
+        fn mutant_that_replies_before_it_writes_is_caught() {
+            $crate::claims::crashes::assert_catches_reply_before_write(&$challenge, $subject.make_node);
+        }
     };
     ($subject:expr; $($test:ident),*) => {
         $(
