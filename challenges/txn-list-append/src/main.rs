@@ -25,7 +25,7 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. The default is `infer` with --data-dir, and `found` at its first start in a test.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and otherwise `found` at a first start.
     /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,

@@ -32,8 +32,8 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval between its
-    /// gossip rounds.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval
+    /// between its gossip rounds.
     ///
     /// # Errors
     ///

@@ -2,7 +2,7 @@
 //! shard have it on their disks, and so is a consumer's offset. Both survive the crash of all nodes, and by default the
 //! loss of any minority of the disks. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
 //!
-//! The lesson's second page, `challenges/kafka/FAILOVER.md`, builds the same design in one file. Read that first.
+//! The lesson's second page, `challenges/kafka/FAILOVER.md`, builds the same design in one file, without a disk. Read that first.
 //!
 //! The diagram shows the path of a client's `send` request:
 //!

@@ -49,7 +49,8 @@ fn assert_strategy_survives(strategy: Strategy, traffic: Traffic) {
     });
 }
 
-/// `crate::swarm::run` runs the hardened solution, and kills all nodes at a random time. The adversary itself kills no nodes.
+/// `crate::swarm::run` runs the hardened solution, and kills all nodes at a random time. The adversary itself kills no
+/// nodes.
 #[test]
 #[ignore = "a long search"]
 fn in_sync_strategy_survives_adversary_and_one_kill() {

@@ -22,8 +22,8 @@ pub(crate) struct Timestamp {
 ///
 /// The clock is also never behind the wall clock, so that the order of transactions follows real time, as users expect.
 /// A plain Lamport clock would only count transactions, and that would cause two problems. After a partition, writes
-/// from the busier side would overwrite more recent writes from the other side. A node that has lost its disk would count from zero,
-/// so older writes would overwrite its new writes until it heard from another node.
+/// from the busier side would overwrite more recent writes from the other side. A node that has lost its disk would
+/// count from zero, so older writes would overwrite its new writes until it heard from another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     /// The latest time that `tick` returned or `observe` received, in microseconds since the Unix epoch. Each tick

@@ -1,8 +1,7 @@
 //! The broker, which is the state machine of one node.
 //!
 //! A broker does no I/O and never waits. Its caller, [`Kafka`](super::Kafka), passes in each event and the current
-//! time, and then collects the resulting changes to store, messages and proposals. The code
-//! is divided as follows:
+//! time, and then collects the resulting changes to store, messages and proposals. The code is divided as follows:
 //!
 //! - this file: startup, timers, and the code that appends and commits journal entries;
 //! - [`clients`]: client requests;

@@ -166,7 +166,10 @@ fn built_in_faults() -> Vec<FaultSpec> {
         FaultSpec {
             build_schedule: Arc::new(move |interval| kill_all().every_for(interval, KILL_ALL_DOWNTIME)),
             ..FaultSpec::new("kill-all", kill_all)
-                .describe("kill of all nodes", "all nodes are killed together and started again at once, without their memory")
+                .describe(
+                    "kill of all nodes",
+                    "all nodes are killed together and started again at once, without their memory",
+                )
                 .recorded_as("kill", "start")
         },
         FaultSpec::new("pause", || Pause::of(Target::Minority))

@@ -108,8 +108,8 @@ pub(super) struct SimulatedCluster {
     pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The client messages that were acknowledged, indexed by key and then by offset.
     pub acked_messages: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// Maps `(receiver, its incarnation, shard)` to the most recent join announcement that has arrived. An announcement is stored as
-    /// `(version of the leadership record, journal position at the end of the batch)`.
+    /// Maps `(receiver, its incarnation, shard)` to the most recent join announcement that has arrived. An announcement
+    /// is stored as `(version of the leadership record, journal position at the end of the batch)`.
     join_announcements: BTreeMap<(usize, u64, usize), (u64, usize)>,
     pub counts: EventCounts,
 }
