@@ -41,7 +41,11 @@ fn kill_all_loses_values_only_without_disks() {
                     .rate(20.0)
                     .time_limit(secs(15)),
             );
-            assert!(run.kills() >= 10 && run.kills() % 5 == 0, "{}", run.kills());
+            assert!(
+                run.kills() >= 10 && run.kills().is_multiple_of(5),
+                "{}",
+                run.kills()
+            );
             run
         };
         run(Simulation::new(seed).nodes(5, Disks::default().give_to(make_node))).assert_valid();
