@@ -2,7 +2,8 @@
 //!
 //! This file has its state and its basic methods. Each larger feature adds its methods in its own
 //! module: [`rpc`](crate::rpc), [`service`](crate::service), [`tasks`](crate::tasks),
-//! [`startup`](crate::startup) and [`show`](crate::diagnostics::show).
+//! [`startup`](crate::startup), [`journal`](crate::journal), [`disk`](crate::disk) and
+//! [`show`](crate::diagnostics::show).
 
 use std::cell::{OnceCell, RefCell};
 use std::fmt;

@@ -49,6 +49,7 @@
 //! - `link` defines a node's inputs, and `stdio` connects them to the operating system.
 //! - `rpc` sends requests to other nodes, with timeouts and retries.
 //! - `service` has the clients of Maelstrom's key-value stores and timestamp oracle.
+//! - `journal` collects a node's records, and `disk` keeps them in a file.
 //! - `diagnostics` reports a node's state and waiting tasks to Eddy, this project's test harness.
 //!
 //! # What a node can do
@@ -61,6 +62,7 @@
 //! | [`retry`] | Run an operation again after a transient error. |
 //! | [`deliver`] | Retry a request in the background until it is acknowledged. |
 //! | [`lin_kv`], [`seq_kv`], [`lww_kv`], [`lin_tso`] | Use Maelstrom's services. |
+//! | [`store`], [`recover`] | Keep records across a crash. |
 //! | [`refuse_clients`] | Reject a request that only nodes may send. |
 //! | [`wait_for_cluster`] | Wait until the other nodes can receive messages. |
 //! | [`spawn_with`], [`sleep`] | Start a task, or pause one. |
@@ -136,6 +138,49 @@
 //! }
 //! ```
 //!
+//! # Surviving a crash
+//!
+//! A node has a *journal*. It [`store`]s a record for each change, and its constructor gets the
+//! records of earlier starts from [`recover`]. No message leaves the node before the records that
+//! precede it are on the disk, so a client never hears of a change that a crash could erase.
+//!
+//! ```
+//! use glomers::TestNode;
+//! use glomers::prelude::*;
+//!
+//! #[derive(Deserialize)]
+//! #[serde(rename_all = "snake_case")]
+//! enum Request { Add { delta: i64 } }
+//!
+//! struct Counter { total: Cell<i64> }
+//!
+//! impl Counter {
+//!     fn new(cx: &Context) -> Result<Self> {
+//!         let deltas: Vec<i64> = cx.recover()?;
+//!         Ok(Self { total: Cell::new(deltas.iter().sum()) })
+//!     }
+//! }
+//!
+//! impl Node for Counter {
+//!     type Request = Request;
+//!     type Reply = Value;
+//!
+//!     async fn handle(&self, Request::Add { delta }: Request, cx: &Context) -> Result<Value> {
+//!         cx.store(&delta);
+//!         self.total.update(|total| total + delta);
+//!         Ok(json!({ "type": "add_ok", "total": self.total.get() }))
+//!     }
+//! }
+//!
+//! let mut node = TestNode::start(Counter::new);
+//! node.call(json!({ "type": "add", "delta": 2 }));
+//! node.restart();
+//! assert_eq!(node.call(json!({ "type": "add", "delta": 3 }))["total"], 5);
+//! ```
+//!
+//! The node finds a directory that lasts as long as its test, on Maelstrom too, or uses the one
+//! that [`set_data_dir`] names. [`store_snapshot`] keeps the journal from growing forever.
+//!
 //! # Concurrency
 //!
 //! A node runs on one thread, and its handlers interleave only where they `.await`. Nothing has to
@@ -147,9 +192,10 @@
 //!
 //! # Simulation
 //!
-//! A node has three inputs: its messages ([`Link`]), and a clock and a random seed ([`Seams`]).
-//! [`run`] takes them from the operating system, while [`serve`] lets you supply them. With an
-//! in-memory link, tokio's paused clock and a fixed seed, the same node is deterministic.
+//! A node has four inputs: its messages ([`Link`]), a clock and a random seed ([`Seams`]), and a
+//! disk ([`Disks`]). [`run`] takes them from the operating system, while [`serve`] lets you supply
+//! them. With an in-memory link, tokio's paused clock and a fixed seed, the same node is
+//! deterministic. A [`TestNode`] sets all of that up, for a test of one node. This does it by hand:
 //!
 //! ```
 //! # use glomers::prelude::*;
@@ -187,8 +233,7 @@
 //!   `serde_json` reserves.
 //! - When the input ends, running handlers have five seconds to finish.
 //! - A queue that keeps growing causes a warning in the log.
-//!
-//! The runtime persists nothing. A node that must survive a restart has to store its own state.
+//! - A node that stores nothing touches no file.
 //!
 //! [`id`]: Context::id
 //! [`peers`]: Context::peers
@@ -199,6 +244,10 @@
 //! [`deliver`]: Context::deliver
 //! [`wait_for_cluster`]: Context::wait_for_cluster
 //! [`call`]: Context::call
+//! [`store`]: Context::store
+//! [`recover`]: Context::recover
+//! [`store_snapshot`]: Context::store_snapshot
+//! [`set_data_dir`]: Context::set_data_dir
 //! [`retry`]: Context::retry
 //! [`lin_kv`]: Context::lin_kv
 //! [`seq_kv`]: Context::seq_kv
@@ -214,9 +263,13 @@
 
 mod context;
 mod diagnostics;
+#[doc(hidden)]
+pub mod disk;
 mod error;
 mod hash;
 mod host;
+mod inbox;
+mod journal;
 mod link;
 mod node;
 mod outbox;
@@ -227,14 +280,19 @@ mod service;
 mod startup;
 mod stdio;
 mod tasks;
+mod test_node;
 mod wire;
 
 pub use context::{Context, NodeId, Random};
 pub use diagnostics::show::watch_states;
 #[doc(hidden)]
 pub use diagnostics::{pending::LIST_TASKS, state_change};
+#[doc(inline)]
+pub use disk::Disks;
 pub use error::{Error, ErrorCode, Result};
 pub use hash::{stable_hash, stable_hash_with};
+#[doc(hidden)]
+pub use journal::DiskInfo;
 pub use link::{Link, Seams};
 pub use node::{IntoNode, Node};
 pub use rpc::{Backoff, Call};
@@ -243,6 +301,7 @@ pub use server::AnyNode;
 pub use server::serve;
 pub use service::{Kv, Tso};
 pub use stdio::run;
+pub use test_node::TestNode;
 /// Channels, locks and notifications, with which one task of a node waits for another.
 #[doc(no_inline)]
 pub use tokio::sync;

@@ -1,4 +1,5 @@
-//! The three inputs of a node: a link to the network, a clock and a random seed.
+//! Three of a node's four seams: its link to the network, its clock and its random seed. The fourth
+//! is its [disk](crate::disk).
 //!
 //! A process takes them from the operating system. A simulator supplies its own, which makes the
 //! same node deterministic.
@@ -13,9 +14,14 @@ use tokio::sync::mpsc;
 /// Smaller batches take more system calls, and larger ones delay replies and timers.
 pub(crate) const BATCH_BYTES: usize = 64 * 1024;
 
-/// Empties a batch for reuse, and releases the extra memory that a very long line needed.
+/// Empties a batch for reuse.
 pub(crate) fn clear_batch(batch: &mut Vec<u8>) {
     batch.clear();
+    shrink_batch(batch);
+}
+
+/// Releases the extra memory that a very long line needed.
+pub(crate) fn shrink_batch(batch: &mut Vec<u8>) {
     batch.shrink_to(2 * BATCH_BYTES);
 }
 

@@ -10,8 +10,8 @@ use crate::{Context, Error, Result};
 /// A node runs on one thread, so it keeps its state in `Cell` and `RefCell`, and no future needs to
 /// be `Send`. Handlers interleave only where they `.await`.
 ///
-/// State is lost when the process is killed, unless the node writes it to a disk or to one of
-/// Maelstrom's services.
+/// State is lost when the process is killed, unless the node [stores](Context::store) it, or writes
+/// it to one of Maelstrom's services.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::ser::{Formatter, Serializer};
 use serde_json::value::RawValue;
 
-use crate::link::clear_batch;
+use crate::link::shrink_batch;
 
 /// The messages that a node has sent since the last flush.
 #[derive(Default)]
@@ -140,13 +140,14 @@ impl Outbox {
         self.waker.set(None);
     }
 
-    /// Writes all buffered messages to `output`.
-    pub(crate) fn flush(&self, output: &mut dyn Write) -> io::Result<()> {
+    /// Writes the messages that were buffered when [`len`](Self::len) returned `length`.
+    pub(crate) fn flush(&self, length: usize, output: &mut dyn Write) -> io::Result<()> {
         let mut buffer = self.buffer.borrow_mut();
-        if !buffer.is_empty() {
-            output.write_all(&buffer)?;
+        if length > 0 {
+            output.write_all(&buffer[..length])?;
             output.flush()?;
-            clear_batch(&mut buffer);
+            buffer.drain(..length);
+            shrink_batch(&mut buffer);
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use crate::Context;
 /// has been seen to register n0 more than a second late. With a longer limit, a node that restarts
 /// in an idle cluster would not have its data back for the final reads, which come 10 s after the
 /// last fault.
-const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Records whether a node has received a request since its `init`.
 pub(crate) struct Startup {

@@ -20,8 +20,9 @@ use rand::rand_core::TryRng;
 use rand::rngs::SysRng;
 use tokio::sync::mpsc;
 
+use crate::disk::find_disk;
 use crate::link::{BATCH_BYTES, Link, Seams, clear_batch};
-use crate::server::{MakeNode, erase_node_type, serve_recycling};
+use crate::server::{MakeNode, erase_node_type, serve_erased};
 use crate::{Context, IntoNode};
 
 /// The number of batches that may await processing before the reader waits. More do not raise the
@@ -42,8 +43,8 @@ const MAX_LINE_BYTES: usize = 64 << 20;
 /// `make` is called when `init` arrives, with a context that knows the node's id and peers, so a
 /// node is never partly initialized. It returns the node, or a `Result` with one.
 ///
-/// The exit code is 1 if the node calls [`Context::fail`] or stdout cannot be written to, with the
-/// reason on stderr. Otherwise it is 0.
+/// The exit code is 1 if the node calls [`Context::fail`], or if a write to stdout or the disk fails,
+/// with the reason on stderr. Otherwise it is 0.
 pub fn run<M: IntoNode>(make: impl FnOnce(&Context) -> M) -> ExitCode {
     match try_run(erase_node_type(make)) {
         Ok(()) => ExitCode::SUCCESS,
@@ -61,9 +62,14 @@ fn try_run(make: MakeNode<'_>) -> anyhow::Result<()> {
         .context("starting the runtime")?;
     let seams = system_seams()?;
     let (recycler, recycled) = channel();
-    // The reader may have ended.
-    let recycle = |batch| drop(recycler.send(batch));
-    runtime.block_on(serve_recycling(open_link(recycled), seams, make, &recycle))
+    let link = open_link(recycled);
+    runtime.block_on(serve_erased(
+        link,
+        seams,
+        Box::new(find_disk),
+        make,
+        Some(recycler),
+    ))
 }
 
 /// Connects a link to stdin and stdout. `recycled` receives the processed batches.
@@ -82,7 +88,7 @@ fn open_link(recycled: Receiver<Vec<u8>>) -> Link {
     });
     Link {
         inbound,
-        outbound: Box::new(io::stdout().lock()),
+        outbound: Box::new(io::stdout()),
     }
 }
 

@@ -9,7 +9,6 @@ use eddy::net::Latency;
 use eddy::simulation::{ms, secs};
 use eddy::workload::Broadcast;
 use glomers::Context;
-use storage::Storage;
 
 use crate::metrics::{Goal, Table};
 use crate::program_path;
@@ -26,9 +25,8 @@ pub(crate) fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
         for seed in 0..u64::from(seed_count) {
             let real_time_test =
                 broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
-            let simulated_test = broadcast_test(seed).simulated(move |cx: &Context| {
-                strategy.node(cx, Storage::volatile(), Windows::balanced())
-            });
+            let simulated_test = broadcast_test(seed)
+                .simulated(move |cx: &Context| strategy.node(cx, Windows::balanced()));
             let ratio = messages_per_op(real_time_test)? / messages_per_op(simulated_test)?;
             percent_differences.push(100.0 * (ratio - 1.0).abs());
         }

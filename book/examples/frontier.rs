@@ -13,7 +13,6 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::{Context, IntoNode};
-use storage::Storage;
 
 /// The number of seeds per measurement. The tables show the worst value over all seeds.
 const SEED_COUNT: u64 = 5;
@@ -46,12 +45,12 @@ fn main() -> io::Result<()> {
     ];
     for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Windows::balanced())
+            strategy.node(cx, Windows::balanced())
         });
         add_row(name, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) = measure_with_and_without_partitions(|cx: &Context| {
-        Strategy::Simple.node(cx, Storage::volatile(), Windows::balanced())
+        Strategy::Simple.node(cx, Windows::balanced())
     });
     add_row("simple", fault_free, partitioned)?;
     // `Windows` limits how long a node may delay values in order to batch them.
@@ -62,7 +61,7 @@ fn main() -> io::Result<()> {
     ];
     for (name, windows) in batching_presets {
         let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
-            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+            Strategy::Hardened.node(cx, windows)
         });
         add_row(name, fault_free, partitioned)?;
     }
@@ -75,8 +74,7 @@ fn main() -> io::Result<()> {
     let varied_latencies = latencies.chain([exponential]).map(|latency| (25, latency));
     let varied_sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
     for (node_count, latency) in varied_latencies.chain(varied_sizes) {
-        let balanced =
-            |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced());
+        let balanced = |cx: &Context| Strategy::Hardened.node(cx, Windows::balanced());
         let metrics = measure(balanced, node_count, latency, false);
         writeln!(
             out,

@@ -6,7 +6,7 @@
 //!    call, and a bad request is refused.
 //! 3. [`handlers`] runs the handler.
 //! 4. [`responder`] writes the reply or the error to the [outbox](crate::outbox).
-//! 5. [`event_loop`] flushes the outbox to the link.
+//! 5. [`event_loop`] syncs the [journal](crate::journal), and then flushes the outbox to the link.
 
 mod any_node;
 mod event_loop;
@@ -22,7 +22,7 @@ use serde_json::json;
 pub use self::any_node::AnyNode;
 pub(crate) use self::any_node::erase_node_type;
 pub use self::event_loop::serve;
-pub(crate) use self::event_loop::serve_recycling;
+pub(crate) use self::event_loop::serve_erased;
 pub(crate) use self::raw_node::MakeNode;
 use self::raw_node::RawNode;
 use self::responder::Responder;
@@ -60,6 +60,10 @@ impl<'m> Server<'m> {
             handlers: Tasks::new("requests in progress"),
             host,
         }
+    }
+
+    fn awaits_init(&self) -> bool {
+        matches!(self.state, State::AwaitingInit)
     }
 
     /// Processes a batch of lines in order. A bad line does not affect the others.
@@ -134,7 +138,9 @@ impl<'m> Server<'m> {
         });
         match created {
             Ok(node) => {
-                self.responder(message).reply(&json!({"type": "init_ok"}));
+                if !self.host.has_answered_init() {
+                    self.responder(message).reply(&json!({"type": "init_ok"}));
+                }
                 cx.spawn_background(Rc::clone(&node).background_task(cx.clone()));
                 self.state = State::Running(node, cx);
                 Ok(())
@@ -142,6 +148,10 @@ impl<'m> Server<'m> {
             Err(error) => {
                 cx.log(&format!("the node failed to start: {error}"));
                 cx.cancel_tasks();
+                if self.host.has_answered_init() {
+                    // Only an exit can still report the error.
+                    cx.fail(error.clone());
+                }
                 self.state = State::FailedToStart(error.clone());
                 Err(error)
             }

@@ -130,7 +130,7 @@ fn check_core_builds_neither_the_book_nor_another_challenge() {
         .filter_map(|package| package.split(' ').next())
         .collect();
     let challenges = ["echo", "unique-ids", "broadcast", "g-counter", "kafka"];
-    let libraries = ["glomers", "challenge-cli", "dissemination", "storage"];
+    let libraries = ["glomers", "challenge-cli", "dissemination"];
     let for_tests = [
         "eddy-checkers",
         "eddy-harness",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const LIBRARIES: [&str; 4] = ["cli", "dissemination", "raft", "storage"];
+const LIBRARIES: [&str; 3] = ["cli", "dissemination", "raft"];
 
 fn names_in(directory: &Path) -> BTreeSet<String> {
     fs::read_dir(directory)

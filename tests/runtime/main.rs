@@ -4,6 +4,7 @@ mod calls;
 mod delivery;
 mod hostile;
 mod init;
+mod journal;
 mod lifecycle;
 mod pending;
 mod relaying;

@@ -10,13 +10,12 @@ use std::time::Duration;
 use clap::ValueEnum;
 use eddy_harness::simulation::ms;
 use eddy_harness::workload::{self, Source, Workload};
-use glomers::{AnyNode, Context, IntoNode, Result};
+use glomers::{AnyNode, Context, Disks, IntoNode, Result};
 use raft::Options;
-use storage::{Disks, Storage};
 
 use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 
-/// The time that a simulated disk takes to make a write durable.
+/// The time that a simulated disk of Raft takes to make a write durable.
 const SYNC_TIME: Duration = ms(1);
 
 /// The parameters of a five-node run. The request rate is low, so that the book's readers can follow each message.
@@ -61,13 +60,9 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps_with_disks(
-                FIVE_NODES,
-                Duration::ZERO,
-                |step: broadcast::Strategy, cx, disks| {
-                    step.node(cx, disks.into(), broadcast::Windows::balanced())
-                },
-            ),
+            steps_from_enum(FIVE_NODES, |step: broadcast::Strategy, cx| {
+                step.node(cx, broadcast::Windows::balanced())
+            }),
         ),
         challenge(
             "g-counter",
@@ -79,45 +74,31 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "kafka",
             workload::Kafka,
-            steps_with_disks(
-                THREE_NODES,
-                Duration::ZERO,
-                |step: kafka::Strategy, cx, disks| {
-                    step.node(cx, disks.into(), kafka::Settings::default())
-                },
-            ),
+            steps_from_enum(THREE_NODES, |step: kafka::Strategy, cx| {
+                step.node(cx, kafka::Settings::default())
+            }),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps_with_disks(
-                THREE_NODES,
-                Duration::ZERO,
-                |step: txn_rw_register::Strategy, cx, disks| {
-                    step.node(cx, disks.into(), txn_rw_register::ROUND)
-                },
-            ),
+            steps_from_enum(THREE_NODES, |step: txn_rw_register::Strategy, cx| {
+                step.node(cx, txn_rw_register::ROUND)
+            }),
         )
         .with_options(&[("consistency-models", "monotonic-atomic-view")]),
         challenge(
             "g-set",
             workload::GSet,
-            steps_with_disks(
-                FIVE_NODES,
-                Duration::ZERO,
-                |step: g_set::Strategy, cx, disks| step.node(cx, disks.into(), g_set::ROUND),
-            ),
+            steps_from_enum(FIVE_NODES, |step: g_set::Strategy, cx| {
+                step.node(cx, g_set::ROUND)
+            }),
         ),
         challenge(
             "pn-counter",
             workload::PnCounter,
-            steps_with_disks(
-                FIVE_NODES,
-                Duration::ZERO,
-                |step: pn_counter::Strategy, cx, disks| {
-                    step.node(cx, disks.into(), pn_counter::ROUND)
-                },
-            ),
+            steps_from_enum(FIVE_NODES, |step: pn_counter::Strategy, cx| {
+                step.node(cx, pn_counter::ROUND)
+            }),
         ),
         challenge("lin-kv", workload::LinKv, lin_kv_steps()),
         challenge("raft", workload::LinKv, vec![raft_step()]),
@@ -165,77 +146,60 @@ fn any_node(node: impl IntoNode) -> Result<AnyNode> {
     node.into_node().map(AnyNode::new)
 }
 
-/// Creates a step in which each node has a disk. The disks survive restarts.
-fn step_with_disks(
+/// Creates a step whose nodes' disks take [`SYNC_TIME`] for a sync.
+fn step_with_slow_disks(
     name: &str,
     summary: &str,
     setting: Setting,
-    sync_time: Duration,
-    make_node: impl Fn(&Context, &Disks) -> Result<AnyNode> + 'static,
+    make_node: impl Fn(&Context) -> Result<AnyNode> + Copy + 'static,
 ) -> Step {
-    let make_node = Rc::new(make_node);
     Step::with_node_factory(name, summary, setting, move || -> MakeNode {
-        let make_node = Rc::clone(&make_node);
-        let disks = Disks::new(sync_time);
-        Rc::new(move |cx| make_node(cx, &disks))
+        let disks = Disks::new(SYNC_TIME);
+        Rc::new(move |cx| {
+            // Opening a disk consumes a random number. Every step opens one, so that all get the same numbers.
+            cx.set_disk(disks.for_node(cx));
+            make_node(cx)
+        })
     })
 }
 
-/// Creates a step for each variant of the enum `S`. Each node has a disk that survives restarts.
-fn steps_with_disks<S: ValueEnum + Copy + 'static>(
+/// Creates such a step for each variant of the enum `S`.
+fn steps_with_slow_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
-    sync_time: Duration,
-    make_node: impl Fn(S, &Context, &Disks) -> Result<AnyNode> + Copy + 'static,
+    make_node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
-    let variants = super::variants::<S>();
-    let steps = variants.map(|(strategy, name, summary)| {
-        step_with_disks(&name, &summary, setting, sync_time, move |cx, disks| {
-            make_node(strategy, cx, disks)
-        })
-        .with_aliases_of(strategy)
+    let steps = super::variants::<S>().map(|(strategy, name, summary)| {
+        step_with_slow_disks(&name, &summary, setting, move |cx| make_node(strategy, cx))
+            .with_aliases_of(strategy)
     });
     steps.collect()
 }
 
 fn raft_step() -> Step {
-    step_with_disks(
-        "raft",
-        "A log that a majority agrees on",
-        Setting {
-            nodes: 5,
-            ..THREE_NODES
-        },
-        SYNC_TIME,
-        |cx, disks| {
-            any_node(lin_kv::LinKv::new(
-                cx,
-                disks.for_node(cx),
-                Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT),
-            ))
-        },
-    )
+    let setting = Setting {
+        nodes: 5,
+        ..THREE_NODES
+    };
+    step_with_slow_disks("raft", "A log that a majority agrees on", setting, |cx| {
+        let options = Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT);
+        any_node(lin_kv::LinKv::new(cx, options))
+    })
 }
 
 fn lin_kv_steps() -> Vec<Step> {
     use lin_kv::{REQUEST_TIMEOUT, Strategy, Watched};
 
-    let mut steps = steps_with_disks(THREE_NODES, SYNC_TIME, |step: Strategy, cx, disks| {
+    let mut steps = steps_with_slow_disks(THREE_NODES, |step: Strategy, cx| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-        step.node(cx, disks.for_node(cx).into(), options)
+        step.node(cx, options)
     });
     // `no-term-check` is a copy of the step `simple` with one deliberate bug: it commits a log entry without checking
-    // the entry's term. Both steps must get the same random numbers, so that they behave identically until the bug
-    // occurs. `simple` opens a disk, and doing so consumes random numbers. `no-term-check` must therefore open a disk
-    // too, although it never uses the disk.
-    let flawed_step = step_with_disks(
+    // the entry's term.
+    let flawed_step = step_with_slow_disks(
         "no-term-check",
         "The simple Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE_NODES,
-        SYNC_TIME,
-        |cx, disks| {
-            disks.for_node(cx);
-            any_node(Watched::without_term_check(cx))
-        },
+        |cx| any_node(Watched::without_term_check(cx)),
     );
     // Keep the full solution as the last step.
     steps.insert(steps.len() - 1, flawed_step);
@@ -245,9 +209,9 @@ fn lin_kv_steps() -> Vec<Step> {
 fn list_append_steps() -> Vec<Step> {
     use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-    steps_with_disks(THREE_NODES, SYNC_TIME, |step: Strategy, cx, disks| {
+    steps_with_slow_disks(THREE_NODES, |step: Strategy, cx| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-        step.node(cx, disks.for_node(cx).into(), options)
+        step.node(cx, options)
     })
 }
 
@@ -258,9 +222,9 @@ fn leader_election_steps() -> Vec<Step> {
         nodes: 5,
         ..THREE_NODES
     };
-    steps_with_disks(setting, SYNC_TIME, |step: Strategy, cx, disks| {
+    steps_with_slow_disks(setting, |step: Strategy, cx| {
         let clock = Clock::at_rate(1.0);
-        step.node(cx, disks.for_node(cx).into(), Timing::default(), clock)
+        step.node(cx, None, Timing::default(), clock)
     })
 }
 
@@ -277,13 +241,8 @@ fn orders_steps() -> Vec<Step> {
             let disks = Disks::new(SYNC_TIME);
             let files = MemoryFiles::new(SYNC_TIME);
             Rc::new(move |cx| {
-                let node_files = files.of(cx.id());
-                strategy.node(
-                    cx,
-                    Storage::from(&disks),
-                    |_| node_files,
-                    &Options::default(),
-                )
+                disks.attach(cx);
+                strategy.node(cx, files.of(cx.id()), &Options::default())
             })
         })
         .with_aliases_of(strategy)

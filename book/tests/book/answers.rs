@@ -8,7 +8,6 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload::Broadcast;
 use serde_json::{Value as Json, json};
-use storage::Storage;
 
 /// A schedule that splits the cluster in two from 3 s to 6 s.
 const PARTITION_SCHEDULE: &str = r#"
@@ -105,7 +104,7 @@ fn maelstrom_network_model_has_same_latency_as_plain_simulation() {
     let reference_run = Simulation::new(1)
         .latency(Latency::constant(ms(100)))
         .nodes(5, |cx: &glomers::Context| {
-            broadcast::Strategy::Flood.node(cx, Storage::volatile(), broadcast::Windows::balanced())
+            broadcast::Strategy::Flood.node(cx, broadcast::Windows::balanced())
         })
         .run_once(Load::of(Broadcast).rate(20.0).time_limit(secs(2)));
     let expected = reference_run

@@ -3,12 +3,11 @@
 //! Read `simple.rs` first. The hardened solution stores its values in `hardened/mod.rs`, and spreads them through the
 //! star in `challenges/dissemination/src/star/mod.rs`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use broadcast::{Strategy, Windows};
+use challenge_cli::DataDir;
 use clap::{Parser, ValueEnum};
-use storage::Storage;
 
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
@@ -19,10 +18,8 @@ struct Arguments {
     /// The trade-off between message count and latency. Used by --strategy hardened.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by --strategy hardened.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -43,6 +40,8 @@ fn main() -> ExitCode {
         Profile::Balanced => Windows::balanced(),
         Profile::Swift => Windows::swift(),
     };
-    let storage = Storage::data_dir(arguments.data_dir);
-    glomers::run(move |cx| arguments.strategy.node(cx, storage, windows))
+    glomers::run(move |cx| {
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, windows)
+    })
 }

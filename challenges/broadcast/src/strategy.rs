@@ -2,7 +2,6 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use storage::{Format, Storage};
 
 use crate::hardened::Broadcast;
 use crate::programs::failover::{
@@ -47,12 +46,12 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `windows`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `windows`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, windows: Windows) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, windows: Windows) -> Result<AnyNode> {
         Ok(match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
             Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),
@@ -66,11 +65,7 @@ impl Strategy {
             Self::Heartbeats => watched(step2_heartbeats::MyNode::new(cx), |node| &node.seen),
             Self::Successor => watched(step3_successor::MyNode::new(cx), |node| &node.seen),
             Self::Failover => watched(step4_failover::MyNode::new(cx), |node| &node.seen),
-            Self::Hardened => {
-                storage.start(cx, Format::of_records("broadcast"), move |cx, disk| {
-                    Broadcast::open(cx, disk, windows)
-                })?
-            }
+            Self::Hardened => AnyNode::new(Broadcast::open(cx, windows)?),
         })
     }
 }

@@ -2,8 +2,12 @@
 //!
 //! Such an option is not an error, because a suite passes the same options to every strategy that it compares.
 
+mod data_dir;
+
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command, Parser};
+
+pub use self::data_dir::DataDir;
 
 const STRATEGY: &str = "strategy";
 

@@ -1,42 +1,46 @@
-//! Keeps a copy of the logs on the node's disk.
+//! Keeps a copy of the logs in the node's journal.
 //!
-//! The disk holds the values of all origins, as the same [runs](Run) that messages carry. A restarted node thus returns
+//! The journal holds the values of all origins, as the same [runs](Run) that messages carry. A restarted node thus returns
 //! everything that it has returned before, even if it is cut off, and a value outlives the disk of its origin.
 
 use std::cell::Cell;
 
 use glomers::{Context, Result};
-use storage::{Disk, RecordLog};
 
 use crate::logs::{Item, Logs, Origin, Run};
 
 /// The version of the stored records. It must change whenever the JSON form of a [`Run`] or of a solution's values does.
 const FORMAT_VERSION: u32 = 1;
 
-/// The runs that a node has stored.
-pub(crate) struct StoredLogs<T> {
-    pub(crate) records: RecordLog<Run<T>>,
-    /// The version of the logs up to which everything has been appended to `records`.
+/// Tracks how much of the logs a node has stored.
+pub(crate) struct StoredLogs {
+    /// The version of the logs up to which everything is in the journal.
     version: Cell<u64>,
 }
 
-impl<T: Item> StoredLogs<T> {
+impl StoredLogs {
     /// Reads the stored runs into `logs`.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, logs: &mut Logs<T>) -> Result<Self> {
+    pub(crate) fn open<T: Item>(
+        cx: &Context,
+        journal_name: &'static str,
+        logs: &mut Logs<T>,
+    ) -> Result<Self> {
         let replay = |run| logs.merge_run(run, &mut Vec::new());
+        cx.open_journal(journal_name, FORMAT_VERSION, replay)?;
         Ok(Self {
-            records: RecordLog::open(cx, disk, FORMAT_VERSION, replay)?,
             version: Cell::new(logs.version()),
         })
     }
 
-    /// Appends the values that are new in `logs`. A crash keeps all of them or none, so the stored logs are always a state
+    /// Stores the values that are new in `logs`. A crash keeps all of them or none, so the stored logs are always a state
     /// that the node has had.
-    pub(crate) fn append_new_values(&self, logs: &Logs<T>) {
+    pub(crate) fn store_new_values<T: Item>(&self, cx: &Context, logs: &Logs<T>) {
         for run in runs_since(self.version.replace(logs.version()), logs) {
-            self.records.append(&run);
+            cx.store(&run);
         }
-        self.records.compact_if_due(|| runs_since(0, logs));
+        if cx.is_snapshot_due() {
+            cx.store_snapshot(runs_since(0, logs));
+        }
     }
 }
 

@@ -8,7 +8,6 @@
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};
 //! use glomers::prelude::*;
-//! use storage::{Format, Storage};
 //!
 //! #[derive(Deserialize)]
 //! #[serde(rename_all = "snake_case")]
@@ -24,7 +23,6 @@
 //!         match request {
 //!             Request::Add { element } => {
 //!                 self.dissemination.publish(element);
-//!                 self.dissemination.sync().await;
 //!                 Ok(Some(serde_json::json!({ "type": "add_ok" })))
 //!             }
 //!             Request::Gossip(gossip) => {
@@ -44,12 +42,10 @@
 //!
 //! fn main() -> std::process::ExitCode {
 //!     run(|cx| {
-//!         Storage::data_dir(None).start(cx, Format::of_records("set"), |cx, disk| {
-//!             let dissemination = Dissemination::open(cx, disk, Windows::balanced(), |_origin, _element| {
-//!                 // Add the stored element to the set.
-//!             })?;
-//!             Ok(Set { dissemination })
-//!         })
+//!         let dissemination = Dissemination::open(cx, "set", Windows::balanced(), |_origin, _element| {
+//!             // Add the stored element to the set.
+//!         })?;
+//!         Ok::<_, Error>(Set { dissemination })
 //!     })
 //! }
 //! ```
@@ -66,7 +62,7 @@
 //!    64 nodes, and `direct` only if [`Windows::direct`] asks for delivery in one hop.
 //!
 //! `replica` runs the repairs beside one fast path, and `gossip` is the wire format of both.
-//! `durable` copies the logs to the disk.
+//! `durable` copies the logs to the node's journal.
 //! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
 //!
 //! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the star
@@ -94,7 +90,6 @@ use std::cell::RefCell;
 
 use glomers::{Context, NodeId, Result};
 use rand::RngExt;
-use storage::Disk;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
@@ -110,20 +105,20 @@ use replica::Replica;
 pub struct Dissemination<T: Item> {
     cx: Context,
     replica: RefCell<Replica<T>>,
-    stored: StoredLogs<T>,
+    stored: StoredLogs,
     state_changed: Notify,
 }
 
 impl<T: Item> Dissemination<T> {
-    /// Creates the protocol state for this node, and passes each value on its disk to `deliver`, except for superseded
-    /// ones. Nothing is sent until [`run`](Dissemination::run) is polled.
+    /// Creates the protocol state for this node, and passes each value in its journal to `deliver`, except for
+    /// superseded ones. Nothing is sent until [`run`](Dissemination::run) is polled.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read, is damaged, or belongs to another node or cluster.
     pub fn open(
         cx: &Context,
-        disk: Box<dyn Disk>,
+        journal_name: &'static str,
         windows: Windows,
         mut deliver: impl FnMut(Origin, T),
     ) -> Result<Self> {
@@ -134,7 +129,7 @@ impl<T: Item> Dissemination<T> {
             incarnation: cx.rng().random(),
         };
         let mut logs = Logs::new();
-        let stored = StoredLogs::open(cx, disk, &mut logs)?;
+        let stored = StoredLogs::open(cx, journal_name, &mut logs)?;
         all_values(&logs).for_each(|(origin, value)| deliver(origin, value));
         let replica = Replica::new(origin, logs, nodes.len(), windows, Instant::now());
         Ok(Self {
@@ -145,19 +140,12 @@ impl<T: Item> Dissemination<T> {
         })
     }
 
-    /// Publishes a value to all other nodes. The value survives a crash once [`sync`](Self::sync) has returned, and is
-    /// not sent before it does.
+    /// Publishes a value to all other nodes. The value is on the disk before the node sends any later message.
     pub fn publish(&self, value: T) {
         let mut replica = self.replica.borrow_mut();
         replica.publish(value, Instant::now());
-        self.stored.append_new_values(&replica.state.logs);
+        self.stored.store_new_values(&self.cx, &replica.state.logs);
         self.state_changed.notify_one();
-    }
-
-    /// Waits until all values that this node has published or received are on its disk. A node calls this between
-    /// computing a reply and returning it, also for a read. If the disk fails, the node stops instead.
-    pub async fn sync(&self) {
-        self.stored.records.sync().await;
     }
 
     /// Handles a message from another node, and returns the values that are new to this node. Each value is returned
@@ -172,7 +160,7 @@ impl<T: Item> Dissemination<T> {
             return Vec::new();
         };
         let new_values = replica.receive(from, gossip, Instant::now());
-        self.stored.append_new_values(&replica.state.logs);
+        self.stored.store_new_values(&self.cx, &replica.state.logs);
         self.state_changed.notify_one();
         new_values
     }
@@ -181,13 +169,8 @@ impl<T: Item> Dissemination<T> {
     pub async fn run(&self, cx: &Context) {
         loop {
             let outgoing = self.replica.borrow_mut().poll(Instant::now());
-            if !outgoing.is_empty() {
-                let cx = cx.clone();
-                self.stored.records.after_sync(move || {
-                    for (peer, gossip) in outgoing {
-                        cx.send(&cx.nodes()[peer], &gossip);
-                    }
-                });
+            for (peer, gossip) in outgoing {
+                cx.send(&cx.nodes()[peer], &gossip);
             }
             let deadline = self.replica.borrow().next_deadline();
             tokio::select! {

@@ -3,13 +3,12 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, and gossips through the star in
 //! `challenges/dissemination/src/star/mod.rs`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::Parser;
 use g_set::{ROUND, Strategy};
-use storage::Storage;
 
 /// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
 #[derive(Parser)]
@@ -21,15 +20,15 @@ struct Arguments {
     /// --strategy hardened.
     #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by --strategy hardened.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 }
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
     let round = Duration::from_millis(arguments.round);
-    let storage = Storage::data_dir(arguments.data_dir);
-    glomers::run(move |cx| arguments.strategy.node(cx, storage, round))
+    glomers::run(move |cx| {
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, round)
+    })
 }

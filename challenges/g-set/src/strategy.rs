@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use storage::{Format, Storage};
 
 use crate::hardened::GSet;
 use crate::programs::{step1_once, step2_retry};
@@ -26,13 +25,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval
+    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval
     /// between its gossip rounds.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, round: Duration) -> Result<AnyNode> {
         Ok(match self {
             Self::Once => AnyNode::new(Watched {
                 node: step1_once::MyNode::new(cx),
@@ -43,9 +42,7 @@ impl Strategy {
                 elements_of: |node| &node.elements,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => storage.start(cx, Format::of_records("g-set"), move |cx, disk| {
-                GSet::open(cx, disk, round)
-            })?,
+            Self::Hardened => AnyNode::new(GSet::open(cx, round)?),
         })
     }
 }

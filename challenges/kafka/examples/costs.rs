@@ -11,7 +11,6 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
 use kafka::Settings;
-use storage::Storage;
 
 /// The number of seeds that each result is averaged over.
 const SEEDS: u64 = 5;
@@ -24,7 +23,7 @@ fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     let load = Load::of(workload::Kafka).rate(1000.0);
     let run = Simulation::new(Seed(seed))
         .nodes(nodes, move |cx: &Context| {
-            kafka::Strategy::Hardened.node(cx, Storage::volatile(), settings)
+            kafka::Strategy::Hardened.node(cx, settings)
         })
         .run(load.concurrency(2 * nodes).time_limit(TIME_LIMIT));
     run.assert_valid();

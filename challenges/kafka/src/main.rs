@@ -3,13 +3,12 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, which has a map of its replication,
 //! takeover and fencing.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::{Parser, value_parser};
 use kafka::{Settings, Strategy};
-use storage::Storage;
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
@@ -29,10 +28,8 @@ struct Arguments {
     /// Maximum time that a write is delayed for batching. Used by --strategy hardened.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by --strategy hardened.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 }
 
 fn main() -> ExitCode {
@@ -42,6 +39,8 @@ fn main() -> ExitCode {
         min_in_sync: arguments.min_in_sync.map(|count| count as usize),
         budget: Duration::from_millis(arguments.budget_ms),
     };
-    let storage = Storage::data_dir(arguments.data_dir);
-    glomers::run(move |cx| arguments.strategy.node(cx, storage, settings))
+    glomers::run(move |cx| {
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, settings)
+    })
 }

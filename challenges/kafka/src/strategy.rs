@@ -2,7 +2,6 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use storage::{Format, Storage};
 
 use crate::hardened::Kafka;
 use crate::programs::failover::{
@@ -45,13 +44,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `settings`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `settings`.
     ///
     /// # Errors
     ///
     /// For the hardened solution, returns an error if the disk cannot be read or its contents are damaged, or unless
     /// [`Settings::min_in_sync`] is between 1 and the number of replicas.
-    pub fn node(self, cx: &Context, storage: Storage, settings: Settings) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, settings: Settings) -> Result<AnyNode> {
         Ok(match self {
             Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),
             Self::ReadWrite => AnyNode::new(step2_read_write::MyNode::new(cx)),
@@ -64,9 +63,7 @@ impl Strategy {
             Self::Takeover => AnyNode::new(step3_takeover::MyNode::new(cx)),
             Self::Incarnations => AnyNode::new(step4_incarnations::MyNode::new(cx)),
             Self::Failover => AnyNode::new(step5_failover::MyNode::new(cx)),
-            Self::Hardened => storage.start(cx, Format::of_records("kafka"), move |cx, disk| {
-                Kafka::open(cx, disk, settings)
-            })?,
+            Self::Hardened => AnyNode::new(Kafka::open(cx, settings)?),
         })
     }
 }

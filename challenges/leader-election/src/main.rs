@@ -3,14 +3,14 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, and elects its leader in
 //! `hardened/elector/`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use leader_election::{Clock, Strategy, Timing};
-use storage::{StartMode, Storage};
+use raft::StartMode;
 
 /// A node that takes part in leader election.
 #[derive(Parser)]
@@ -19,10 +19,8 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by --strategy hardened.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and otherwise `found` at a first start.
     /// Used by --strategy hardened.
@@ -61,7 +59,7 @@ fn main() -> ExitCode {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
-        arguments.strategy.node(cx, storage, timing, clock)
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, arguments.start, timing, clock)
     })
 }

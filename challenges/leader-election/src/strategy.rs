@@ -2,8 +2,7 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::LOG_FORMAT;
-use storage::Storage;
+use raft::StartMode;
 
 use crate::programs::{step1_first_live, step2_bully, step3_majority};
 use crate::watched::{watched_lease, watched_step};
@@ -26,7 +25,7 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage`, `timing` and `clock`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `start_mode`, `timing` and `clock`.
     ///
     /// # Errors
     ///
@@ -34,7 +33,7 @@ impl Strategy {
     pub fn node(
         self,
         cx: &Context,
-        storage: Storage,
+        start_mode: Option<StartMode>,
         timing: Timing,
         clock: Clock,
     ) -> Result<AnyNode> {
@@ -47,9 +46,7 @@ impl Strategy {
                 watched_step(step3_majority::MyNode::new(cx), |node, _| node.leader())
             }
             Self::Simple => watched_lease(simple::MyNode::new(cx)),
-            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
-                Lease::new(cx, disk, timing, clock)
-            })?,
+            Self::Hardened => AnyNode::new(Lease::new(cx, start_mode, timing, clock)?),
         })
     }
 }

@@ -3,15 +3,14 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, and runs the Raft in
 //! `challenges/raft/src/server/`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
-use raft::Options;
-use storage::{StartMode, Storage};
+use raft::{Options, StartMode};
 
 /// A linearizable key-value store for Maelstrom's lin-kv workload.
 #[derive(Parser)]
@@ -20,10 +19,8 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by --strategy hardened.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and otherwise `found` at a first start.
     /// Used by --strategy hardened.
@@ -44,9 +41,12 @@ fn main() -> ExitCode {
             .exit();
     }
     let request_timeout = Duration::from_millis(arguments.request_timeout);
-    let options = Options::with_request_timeout(request_timeout);
+    let options = Options {
+        start_mode: arguments.start,
+        ..Options::with_request_timeout(request_timeout)
+    };
     glomers::run(move |cx| {
-        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
-        arguments.strategy.node(cx, storage, options)
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, options)
     })
 }

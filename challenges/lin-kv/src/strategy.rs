@@ -2,8 +2,7 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::{LOG_FORMAT, Options};
-use storage::Storage;
+use raft::Options;
 
 use crate::LinKv;
 use crate::programs::{step1_copies, step2_primary, step3_successor, step4_majority};
@@ -28,12 +27,12 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `options`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `options`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, options: Options) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, options: Options) -> Result<AnyNode> {
         Ok(match self {
             Self::Copies => AnyNode::new(step1_copies::MyNode::new(cx)),
             Self::Primary => AnyNode::new(step2_primary::MyNode::new(cx)),
@@ -47,9 +46,7 @@ impl Strategy {
             }),
             // `Watched` wraps the Raft node in `simple.rs`, and reports that node's state for the lesson's diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
-            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
-                LinKv::new(cx, disk, options)
-            })?,
+            Self::Hardened => AnyNode::new(LinKv::new(cx, options)?),
         })
     }
 }

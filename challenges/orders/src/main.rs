@@ -3,15 +3,15 @@
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, and commits an order across shards in
 //! `hardened/orders.rs`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use orders::archive::Directory;
+use orders::archive::MemoryFiles;
 use orders::{Options, REQUEST_TIMEOUT, Strategy};
-use storage::{StartMode, Storage};
+use raft::StartMode;
 
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
@@ -20,10 +20,8 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
-    /// Directory for the nodes' data, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a temporary
-    /// directory that lasts as long as the test. Used by the strategies `one-log`, `parts` and `hardened`.
-    #[arg(long, value_name = "DIR")]
-    data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    data_dir: DataDir,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and otherwise `found` at a first start.
     /// Used by the strategies `one-log`, `parts` and `hardened`.
@@ -97,12 +95,13 @@ fn main() -> ExitCode {
         replace_after: arguments.replace_after.map(Duration::from_secs),
         idle: arguments.idle,
         request_timeout: Duration::from_millis(arguments.request_timeout),
+        start_mode: arguments.start,
         ..Options::default()
     };
     glomers::run(move |cx| {
-        let storage = Storage::data_dir_with_start_mode(arguments.data_dir, arguments.start);
+        arguments.data_dir.apply(cx);
         arguments
             .strategy
-            .node(cx, storage, Directory::beside, &options)
+            .node(cx, MemoryFiles::default().of(cx.id()), &options)
     })
 }

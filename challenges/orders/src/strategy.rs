@@ -2,10 +2,8 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::LOG_FORMAT;
-use storage::{Disk, Storage};
 
-use crate::hardened::archive::Files;
+use crate::hardened::archive::NodeFiles;
 use crate::hardened::primary::server::PrimaryBackupServer;
 use crate::hardened::server::{Commit, Server};
 use crate::programs::{step1_one_node, step2_primary, step3_shared_log};
@@ -39,39 +37,14 @@ pub enum Strategy {
 impl Strategy {
     /// Creates a node that follows this strategy. The steps and the simple solution ignore `options`.
     ///
-    /// `storage` holds the Raft logs, and `open_files` returns the archive for old orders that belongs with that disk. Only
-    /// the strategies with Raft use them.
+    /// The strategies with Raft archive old orders in the node's directory. If its disk is simulated, they use `files`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk is unreadable or corrupt.
-    pub fn node<F: Files>(
-        self,
-        cx: &Context,
-        storage: Storage,
-        open_files: impl FnOnce(&dyn Disk) -> F + 'static,
-        options: &Options,
-    ) -> Result<AnyNode> {
-        let make_server = |cx: &Context, disk: Box<dyn Disk>, options: &Options, commit| {
-            let files = open_files(&*disk);
-            Server::new(cx, disk, files, options, commit)
-        };
-        self.create(cx, storage, options, Box::new(make_server))
-    }
-
-    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(
-        self,
-        cx: &Context,
-        storage: Storage,
-        options: &Options,
-        make_server: MakeServer,
-    ) -> Result<AnyNode> {
-        let server = |options: Options, commit| {
-            storage.start(cx, LOG_FORMAT, move |cx, disk| {
-                make_server(cx, disk, &options, commit)
-            })
-        };
+    pub fn node(self, cx: &Context, files: NodeFiles, options: &Options) -> Result<AnyNode> {
+        let server =
+            |options: &Options, commit| Server::new(cx, files, options, commit).map(AnyNode::new);
         Ok(match self {
             Self::OneNode => AnyNode::new(step1_one_node::MyNode::new(cx)),
             Self::Primary => AnyNode::new(Watched(step2_primary::MyNode::new(cx))),
@@ -84,12 +57,10 @@ impl Strategy {
                     shards: 1,
                     ..options.clone()
                 };
-                server(options, Commit::Atomic)?
+                server(&options, Commit::Atomic)?
             }
-            Self::Parts => server(options.clone(), Commit::InParts)?,
-            Self::Hardened => server(options.clone(), Commit::Atomic)?,
+            Self::Parts => server(options, Commit::InParts)?,
+            Self::Hardened => server(options, Commit::Atomic)?,
         })
     }
 }
-
-type MakeServer = Box<dyn FnOnce(&Context, Box<dyn Disk>, &Options, Commit) -> Result<Server>>;

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use storage::{Format, Storage};
 
 use crate::hardened::PnCounter;
 use crate::programs::{step1_changes, step2_retry, step3_totals};
@@ -28,13 +27,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval
+    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval
     /// between its gossip rounds.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, round: Duration) -> Result<AnyNode> {
         Ok(match self {
             Self::Changes => AnyNode::new(Watched {
                 node: step1_changes::MyNode::new(cx),
@@ -49,11 +48,7 @@ impl Strategy {
                 value_of: step3_totals::MyNode::sum,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => {
-                storage.start(cx, Format::of_records("pn-counter"), move |cx, disk| {
-                    PnCounter::open(cx, disk, round)
-                })?
-            }
+            Self::Hardened => AnyNode::new(PnCounter::open(cx, round)?),
         })
     }
 }

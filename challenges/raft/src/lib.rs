@@ -13,8 +13,8 @@
 //!    read `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`. The
 //!    server leaves all I/O to its caller, the *driver*. An [`Output`] tells the driver what to do, such as which
 //!    records to persist and which messages to send. The driver must persist the records before it does anything else.
-//! 3. Module `wal` makes the records durable. The write-ahead log, [`Wal`], writes them to a [`Disk`](storage::Disk) of
-//!    the [`storage`] crate, which is either a real file or simulated.
+//! 3. Module `wal` makes the records durable. The write-ahead log, [`Wal`], writes them to the node's disk,
+//!    which is either a real file or simulated. Module `recovery` reads them back.
 //! 4. Modules `admission` and `envelope` handle a server that starts with an empty disk. Such a server may have
 //!    forgotten earlier votes and acknowledgements. [`Admission`] keeps the server out of the protocol until it can
 //!    take part without contradicting those votes and acknowledgements. It also keeps different clusters apart.
@@ -33,8 +33,7 @@
 //! use std::time::Duration;
 //!
 //! use glomers::prelude::*;
-//! use raft::{LOG_FORMAT, Message, Options, Replica, StateMachine};
-//! use storage::Storage;
+//! use raft::{Message, Options, Replica, StateMachine};
 //!
 //! #[derive(Default, Serialize, Deserialize)]
 //! struct Total(i64);
@@ -85,9 +84,7 @@
 //!
 //! fn main() -> std::process::ExitCode {
 //!     let options = Options::with_request_timeout(Duration::from_millis(900));
-//!     glomers::run(|cx| {
-//!         Storage::data_dir(None).start(cx, LOG_FORMAT, |cx, disk| Ok(Counter(Replica::new(cx, disk, options)?)))
-//!     })
+//!     glomers::run(|cx| Replica::new(cx, options).map(Counter))
 //! }
 //! ```
 
@@ -97,6 +94,7 @@ mod exact_json;
 mod log;
 mod message;
 mod persistent;
+mod recovery;
 mod replica;
 mod server;
 mod session;
@@ -104,7 +102,7 @@ mod wal;
 
 pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
-    Purpose, Report, Status,
+    Purpose, Report, StartMode, Status,
 };
 pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
@@ -113,7 +111,8 @@ pub use self::message::{
     Appended, Command, Entry, Index, Packet, ReadId, Rpc, Snapshot, Term, Voters,
 };
 pub use self::persistent::{Persistent, Record};
+pub use self::recovery::{Recovered, recover};
 pub use self::replica::{LogCommand, Message, Options, Replica, StateMachine};
 pub use self::server::{ChangeRefused, Config, NotLeader, Output, Raft};
 pub use self::session::Stamped;
-pub use self::wal::{LOG_FORMAT, Recovered, Scanned, Wal};
+pub use self::wal::{LOG_FORMAT, Scanned, Wal};

@@ -1,4 +1,4 @@
-//! The write-ahead log, which stores a server's records in a [`storage::Log`].
+//! The write-ahead log, which stores a server's records in a [`Log`] of the runtime.
 //!
 //! Each write is one *frame* of that log. The server sends no message that depends on a frame until that frame is synced,
 //! so recovery can safely discard a torn frame. After any other damage, votes and entries may be missing, which would
@@ -7,15 +7,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use glomers::Error;
+use glomers::disk::{Disk, Format, Lifetime, Log, ScannedLog};
+use glomers::{Context, Error};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use storage::{Disk, Format, Log, ScannedLog};
 
-use crate::admission::AdmissionState;
-use crate::message::Command;
-use crate::persistent::{Persistent, Record};
+use crate::admission::{AdmissionState, StartMode};
 
 /// The files of the write-ahead log.
 pub const LOG_FORMAT: Format = Format {
@@ -70,19 +68,12 @@ pub struct Wal {
     is_boot_durable: bool,
 }
 
-/// The result of reading a disk.
-pub struct Recovered<C> {
-    /// The log, ready for appending.
-    pub wal: Wal,
-    /// The state that the server had made durable.
-    pub persistent: Persistent<C>,
-    /// A diagnostic message to log, if a torn frame was truncated.
-    pub warning: Option<String>,
-}
-
 /// A log that has been read and validated, but not yet opened for writing.
 pub struct Scanned {
     log: ScannedLog,
+    name: String,
+    lifetime: Lifetime,
+    record_count: usize,
     /// The boot number in the last frame.
     boot: u64,
     settings: Option<Value>,
@@ -90,6 +81,25 @@ pub struct Scanned {
 }
 
 impl Scanned {
+    /// Returns the name of the log, for error messages.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the start mode that suits this disk. One that lasts as long as a test is empty only if its server has
+    /// never promised anything.
+    pub fn default_start_mode(&self) -> StartMode {
+        match self.lifetime {
+            Lifetime::Test if self.is_empty() => StartMode::Found,
+            Lifetime::Replacement if self.is_empty() => StartMode::Rejoin,
+            _ => StartMode::Infer,
+        }
+    }
+
+    pub(crate) fn admission_state(&self, group: u32) -> Option<&AdmissionState> {
+        self.admission_states.get(&group)
+    }
+
     /// Returns whether the log has no intact frame. This is the case when a server starts for the first time.
     pub fn is_empty(&self) -> bool {
         self.log.is_empty()
@@ -118,29 +128,26 @@ impl Scanned {
         };
         Ok((wal, warning))
     }
-}
 
-impl Wal {
-    /// Reads a disk and truncates any torn frame at its end. A log smaller than `min_compaction_bytes` is never
-    /// [due for compaction](Self::should_compact).
+    /// Works like [`open`](Self::open), and writes what it has found to the node's log.
     ///
     /// # Errors
     ///
-    /// Returns an error if the disk cannot be read, is damaged, or was written by another program.
-    pub fn recover<C>(disk: Box<dyn Disk>, min_compaction_bytes: u64) -> Result<Recovered<C>, Error>
-    where
-        C: Command + DeserializeOwned,
-    {
-        let mut persistent = Persistent::default();
-        let replay = |record: Record<C>| persistent.replay(record);
-        let (wal, warning) = Self::scan(disk, replay)?.open(min_compaction_bytes)?;
-        Ok(Recovered {
-            wal,
-            persistent,
-            warning,
-        })
+    /// Returns an error if the disk fails.
+    pub fn open_for(self, cx: &Context, min_compaction_bytes: u64) -> Result<Wal, Error> {
+        cx.log(&format!(
+            "records found in {}: {}",
+            self.name, self.record_count
+        ));
+        let (wal, warning) = self.open(min_compaction_bytes)?;
+        if let Some(warning) = warning {
+            cx.log(&warning);
+        }
+        Ok(wal)
     }
+}
 
+impl Wal {
     /// Reads a disk without changing it, and passes the records to `replay` in the order in which they were written. The
     /// caller chooses the record type `R`. With a suitable type, several servers can share one log.
     ///
@@ -149,11 +156,14 @@ impl Wal {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`recover`](Self::recover).
+    /// Returns an error if the disk cannot be read, is damaged, or was written by another program.
     pub fn scan<R: DeserializeOwned>(
         disk: Box<dyn Disk>,
         mut replay: impl FnMut(R),
     ) -> Result<Scanned, Error> {
+        let name = disk.name();
+        let lifetime = disk.lifetime();
+        let mut record_count = 0;
         let mut boot = 0;
         let mut settings = None;
         let mut admission_states = AdmissionStates::new();
@@ -162,11 +172,15 @@ impl Wal {
                 boot = frame.boot;
                 settings = frame.settings.or(settings.take());
                 admission_states.extend(frame.admission_states);
+                record_count += frame.records.len();
                 frame.records.into_iter().for_each(&mut replay);
             })
         })?;
         Ok(Scanned {
             log,
+            name,
+            lifetime,
+            record_count,
             boot,
             settings,
             admission_states,

@@ -2,8 +2,7 @@
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use raft::{LOG_FORMAT, Options};
-use storage::Storage;
+use raft::Options;
 
 use crate::programs::{step1_keys, step2_whole, step3_tree};
 use crate::{RaftNode, simple};
@@ -25,20 +24,18 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `options`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `options`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, options: Options) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, options: Options) -> Result<AnyNode> {
         Ok(match self {
             Self::Keys => AnyNode::new(step1_keys::MyNode::new(cx)),
             Self::Whole => AnyNode::new(step2_whole::MyNode::new(cx)),
             Self::Tree => AnyNode::new(step3_tree::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Hardened => storage.start(cx, LOG_FORMAT, move |cx, disk| {
-                RaftNode::new(cx, disk, options)
-            })?,
+            Self::Hardened => AnyNode::new(RaftNode::new(cx, options)?),
         })
     }
 }

@@ -10,7 +10,6 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 use txn_rw_register::Strategy;
 
 /// The parameters of a run.
@@ -31,7 +30,7 @@ fn run(scenario: &Scenario) -> Run {
     } = scenario;
     let mut simulation = Simulation::new(Seed(0))
         .nodes(node_count, move |cx: &Context| {
-            Strategy::Hardened.node(cx, Storage::volatile(), ms(round_ms))
+            Strategy::Hardened.node(cx, ms(round_ms))
         })
         .latency(Latency::constant(ms(latency_ms)));
     if has_partition {

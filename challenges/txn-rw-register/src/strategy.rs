@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
-use storage::{Format, Storage};
 
 use crate::hardened::Registers;
 use crate::programs::{step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks};
@@ -32,13 +31,13 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `storage` and `round`, the interval
+    /// Creates a node that follows this strategy. Only the hardened solution uses `round`, the interval
     /// between its gossip rounds.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, storage: Storage, round: Duration) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, round: Duration) -> Result<AnyNode> {
         Ok(match self {
             Self::Local => watched(
                 step1_local::MyNode::new(cx),
@@ -66,11 +65,7 @@ impl Strategy {
                 |write| write.value,
             ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
-            Self::Hardened => storage.start(
-                cx,
-                Format::of_records("txn-rw-register"),
-                move |cx, disk| Registers::open(cx, disk, round),
-            )?,
+            Self::Hardened => AnyNode::new(Registers::open(cx, round)?),
         })
     }
 }

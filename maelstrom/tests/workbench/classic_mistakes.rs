@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use eddy::internal::are_correct_in_process;
 use glomers::prelude::*;
-use storage::Storage;
 
 /// When a [`Replica`] sends its state to its peers.
 #[derive(Clone, Copy, Debug)]
@@ -192,9 +191,7 @@ fn lost_updates_and_stale_reads_of_seq_kv_fail_4() {
 
 #[test]
 fn separate_logs_fail_5b() {
-    let make_node = |cx: &Context| {
-        kafka::Strategy::Memory.node(cx, Storage::volatile(), kafka::Settings::default())
-    };
+    let make_node = |cx: &Context| kafka::Strategy::Memory.node(cx, kafka::Settings::default());
     assert!(!are_correct_in_process("5b", make_node));
 }
 
@@ -203,11 +200,7 @@ fn missing_replication_fails_6b_and_partial_transactions_fail_6c() {
     use txn_rw_register::Strategy::{Local, Writes};
     for (challenge, step) in [("6b", Local), ("6c", Writes)] {
         assert!(
-            !are_correct_in_process(challenge, move |cx| step.node(
-                cx,
-                Storage::volatile(),
-                txn_rw_register::ROUND
-            )),
+            !are_correct_in_process(challenge, move |cx| step.node(cx, txn_rw_register::ROUND)),
             "{step:?}"
         );
     }

@@ -9,7 +9,6 @@ use eddy::simulation::{Load, Run, Simulation, ms, secs};
 use eddy::workload::Broadcast;
 use glomers::Context;
 use serde_json::{Value as Json, json};
-use storage::Storage;
 use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, run_eddy, write_python_program};
@@ -45,7 +44,7 @@ for line in sys.stdin:
 fn run(strategy: Strategy, faults: impl IntoIterator<Item = Schedule>) -> Run {
     let simulation = Simulation::new(1)
         .nodes(5, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Windows::balanced())
+            strategy.node(cx, Windows::balanced())
         })
         .latency(Latency::constant(ms(10)));
     let run = faults

@@ -8,19 +8,17 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use eddy_harness::tools::time_limit::TimeLimit;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Result, TestNode};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 use test_support::durability::{Files, read_files};
 
 /// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
-/// A function that creates the node under test. The node stores its state in the given storage.
-pub type NodeFactory = fn(&Context, Storage) -> Result<AnyNode>;
+/// A function that creates the node under test.
+pub type NodeFactory = fn(&Context) -> Result<AnyNode>;
 
 /// The data directory of a cluster whose only node is `n0`.
 pub struct DataDir {
@@ -69,9 +67,11 @@ impl DataDir {
     pub fn run_requests(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
         let path = self.temp.path().to_owned();
         let make_node = self.make_node;
-        let mut node = ControlledNode::start("n0", &["n0"], move |cx| {
-            make_node(cx, Storage::data_dir(Some(path)))
-        })?;
+        let mut node = TestNode::in_cluster("n0", &["n0"], move |cx| {
+            cx.set_data_dir(&path);
+            make_node(cx)
+        })
+        .map_err(|error| error.text)?;
         node.run_for(SETTLE_TIME);
         let run_request = |request: &Value| {
             let mut body = request.clone();
@@ -131,6 +131,29 @@ fn corrupted_copies(intact_files: &Files) -> Vec<(String, Files)> {
         }
     }
     copies
+}
+
+/// Asserts that a node refuses a log that it has written with another list of nodes, and leaves it unchanged.
+pub fn assert_other_list_of_nodes_is_refused(make_node: NodeFactory) {
+    let dir = DataDir::empty(make_node);
+    let start = |nodes: &[&str]| {
+        let path = dir.temp.path().to_owned();
+        let node = TestNode::in_cluster("n0", nodes, move |cx| {
+            cx.set_data_dir(&path);
+            make_node(cx)
+        });
+        node.map(|node| node.run_for(3 * SETTLE_TIME))
+    };
+    start(&["n0", "n1", "n2"]).expect("the directory is new");
+    let files = dir.files();
+    for nodes in [&["n0"][..], &["n0", "n1", "n3"], &["n0", "n1", "n2", "n3"]] {
+        let error = start(nodes).expect_err("the node refuses to start").text;
+        let log = dir.temp.path().join("n0/raft.log");
+        let expected = format!("{} belongs to node n0 of [n0, n1, n2]", log.display());
+        assert!(error.starts_with(&expected), "{error}");
+        assert!(dir.files() == files, "{nodes:?}: files were changed");
+    }
+    start(&["n2", "n1", "n0"]).expect("a quorum does not depend on the order");
 }
 
 /// Asserts that a running process locks its directory. A second process with the same data directory and node ID must

@@ -9,9 +9,9 @@ use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, Load, Run, Simulation, for_seeds, ms, secs};
-use glomers::IntoNode;
 use glomers::prelude::*;
-use storage::{Disks, MemoryDisk, StartMode};
+use glomers::{Disks, IntoNode};
+use raft::StartMode;
 use tokio::time::sleep;
 
 const TIME_LIMIT: Duration = secs(16);
@@ -22,8 +22,8 @@ const RECOVERED_AT: Duration = secs(14);
 /// The start modes of a node that has lost its disk, with and without `--data-dir`.
 const REPLACEMENT_MODES: [StartMode; 2] = [StartMode::Infer, StartMode::Rejoin];
 
-/// A function that creates the node under test, given the node's disk.
-type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
+/// A function that creates the node under test, given its start mode.
+type NodeFactory<N> = fn(&Context, StartMode) -> N;
 
 /// A fault for random runs: one node is killed repeatedly, and often restarts with an empty disk. The default value
 /// loses no disk.
@@ -68,25 +68,23 @@ impl DiskLoss {
             .fold(config.simulation(), Simulation::nemesis)
     }
 
-    /// Opens the disk of a starting node. The victim gets a new one at its first restart, and at every other later one
-    /// on average.
-    pub fn open(&self, cx: &Context, disks: &Disks) -> MemoryDisk {
+    /// Gives a starting node its disk, and returns its start mode. The victim gets a new disk at its first restart, and
+    /// at every other later one on average.
+    pub fn attach(&self, cx: &Context, disks: &Disks) -> StartMode {
         if self.is_victim(cx)
             && self.has_victim_started.replace(true)
             && (self.lost_disks.get() == 0 || cx.rng().random_bool(0.5))
         {
             self.lost_disks.set(self.lost_disks.get() + 1);
         }
-        let start_mode = if !self.has_start_modes {
+        cx.set_disk(disks.open(&self.disk_name(cx), &mut cx.rng()));
+        if !self.has_start_modes {
             StartMode::Infer
         } else if self.is_victim(cx) && self.lost_disks.get() > 0 {
             StartMode::Rejoin
         } else {
             StartMode::Found
-        };
-        disks
-            .open(&self.disk_name(cx), &mut cx.rng())
-            .with_start_mode(start_mode)
+        }
     }
 
     /// Returns the name of the disk that a node has opened last.
@@ -166,7 +164,8 @@ pub fn assert_foreign_node_stops<N: IntoNode + 'static>(
     let disks = other_disks.clone();
     Simulation::new(Seed(1))
         .nodes(3, move |cx: &Context| {
-            make_node(cx, disks.open(cx.id(), &mut cx.rng()))
+            disks.attach(cx);
+            make_node(cx, StartMode::Infer)
         })
         .run(load().time_limit(secs(2)));
 
@@ -175,7 +174,8 @@ pub fn assert_foreign_node_stops<N: IntoNode + 'static>(
     let start_node = move |cx: &Context| {
         let is_foreign = cx.id() == "n2" && has_started.replace(true);
         let disks = if is_foreign { &other_disks } else { &disks };
-        make_node(cx, disks.open(cx.id(), &mut cx.rng()))
+        disks.attach(cx);
+        make_node(cx, StartMode::Infer)
     };
     let run = Simulation::new(Seed(2))
         .nodes(3, start_node)
@@ -200,8 +200,8 @@ fn cluster<N: IntoNode + 'static>(
             StartMode::Rejoin if is_first_start => StartMode::Found,
             _ => start_mode,
         };
-        let disk = Disks::new(ms(1)).open(cx.id(), &mut cx.rng());
-        make_node(cx, disk.with_start_mode(start_mode))
+        Disks::new(ms(1)).attach(cx);
+        make_node(cx, start_mode)
     };
     Simulation::new(seed)
         .note(format_args!("start mode {start_mode:?}"))

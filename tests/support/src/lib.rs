@@ -9,7 +9,6 @@ pub mod book_module;
 pub mod claims;
 pub mod conditions;
 pub mod contract;
-pub mod controlled_node;
 #[allow(
     missing_docs,
     reason = "most functions here are tests, whose names say what they check"

@@ -15,7 +15,6 @@ use std::rc::Rc;
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 use serde_json::value::RawValue;
-use storage::Disk;
 
 use crate::hardened::values::Values;
 
@@ -47,10 +46,11 @@ pub(crate) struct Broadcast {
 impl Broadcast {
     /// Creates a node with the values on its disk. `windows` limits how long the node may delay a value in order to batch
     /// it with other values.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, windows: Windows) -> Result<Self> {
+    pub(crate) fn open(cx: &Context, windows: Windows) -> Result<Self> {
         let mut values = Values::default();
-        let dissemination =
-            Dissemination::open(cx, disk, windows, |_, value| _ = values.insert(value))?;
+        let dissemination = Dissemination::open(cx, "broadcast", windows, |_, value| {
+            _ = values.insert(value)
+        })?;
         Ok(Self {
             values: RefCell::new(values),
             dissemination,
@@ -87,10 +87,6 @@ impl Node for Broadcast {
         };
         // Report the values to the test harness, which displays them.
         self.values.borrow_mut().show(cx);
-        if reply.is_some() {
-            // A client must not learn of a value that a crash could still erase.
-            self.dissemination.sync().await;
-        }
         Ok(reply)
     }
 

@@ -5,8 +5,8 @@ use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 
-use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
+use test_support::durability::without_disk;
 
 /// Returns a *swarm*, which generates random test configurations. This swarm's runs are short, because broadcast has no
 /// leader elections to wait for.
@@ -21,7 +21,7 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Windows::balanced())
+            strategy.node(without_disk(cx), Windows::balanced())
         })
         .run(config.load())
 }

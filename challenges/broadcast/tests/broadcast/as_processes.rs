@@ -12,7 +12,6 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 
 #[test]
 fn solution_passes_both_as_real_processes_and_in_simulation() {
@@ -27,9 +26,8 @@ fn solution_passes_both_as_real_processes_and_in_simulation() {
     };
     let real_process_test =
         test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
-    let simulated_test = test().simulated(|cx: &Context| {
-        Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced())
-    });
+    let simulated_test =
+        test().simulated(|cx: &Context| Strategy::Hardened.node(cx, Windows::balanced()));
     for test in [real_process_test, simulated_test] {
         let run = test.run().expect("the test can run");
         run.assert_valid();

@@ -7,9 +7,7 @@ use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Step, WriteAndRead};
 
 pub(crate) fn challenge() -> Challenge {
-    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
-        strategy.node(cx, storage, Windows::balanced())
-    });
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Windows::balanced()));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "broadcast", "message": number}),

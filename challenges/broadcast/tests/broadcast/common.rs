@@ -11,14 +11,14 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
+use test_support::durability::without_disk;
 
 /// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches
 /// values before it sends them.
 pub(crate) fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| {
-            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+            Strategy::Hardened.node(without_disk(cx), windows)
         })
         .latency(Latency::constant(ms(100)))
 }

@@ -5,15 +5,15 @@ use eddy_harness::check::Verdict;
 use eddy_harness::nemesis::Faults;
 use eddy_harness::simulation::{Load, Simulation, for_seeds, secs};
 use eddy_harness::workload;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Disks, Result};
 use serde_json::json;
-use storage::{Disks, Storage};
+use test_support::durability::without_disk;
 use test_support::durability::{Subject, count_from_zero};
 
 use crate::claims::challenge;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, Windows::balanced())
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, Windows::balanced())
 }
 
 fn subject() -> Subject {
@@ -49,7 +49,7 @@ fn kill_all_loses_values_only_without_disks() {
             run
         };
         run(Simulation::new(seed).nodes(5, Disks::default().give_to(make_node))).assert_valid();
-        let forgetful_node = |cx: &Context| make_node(cx, Storage::volatile());
+        let forgetful_node = |cx: &Context| make_node(without_disk(cx));
         let verdict = run(Simulation::new(seed).nodes(5, forgetful_node))
             .results()
             .verdict();

@@ -7,7 +7,6 @@ use eddy_harness::simulation::Load;
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 
 #[test]
 #[ignore = "an exhaustive search"]
@@ -31,8 +30,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
         // `Windows` sets how long a node may delay values to batch them.
-        let make_node =
-            |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced());
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Windows::balanced());
         let load = Load::of(workload::Broadcast)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -11,9 +11,8 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Swarm, for_seeds, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::workload;
+use glomers::TestNode;
 use glomers::prelude::{Context, Value, json};
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 
 use crate::common::{acknowledged_values, load, reads};
 use crate::steps::cluster;
@@ -87,7 +86,7 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
         let run = config
             .simulation()
             .nodes(config.nodes, |cx: &Context| {
-                Strategy::Failover.node(cx, Storage::volatile(), Windows::balanced())
+                Strategy::Failover.node(cx, Windows::balanced())
             })
             .run(config.load());
         if run.kills() == 0 {
@@ -117,10 +116,10 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
 const TURN: Duration = ms(350);
 
 /// Starts the second of six nodes, and runs it until just after its first heartbeat. The test plays the other nodes.
-fn start_n1() -> ControlledNode {
+fn start_n1() -> TestNode {
     let nodes = ["n0", "n1", "n2", "n3", "n4", "n5"];
-    let node = ControlledNode::start("n1", &nodes, |cx| {
-        Strategy::Failover.node(cx, Storage::volatile(), Windows::balanced())
+    let node = TestNode::in_cluster("n1", &nodes, |cx| {
+        Strategy::Failover.node(cx, Windows::balanced())
     })
     .unwrap();
     node.send("c1", json!({"type": "topology"}));
@@ -146,7 +145,7 @@ fn answer_to(ask: &Value) -> Value {
 }
 
 /// Runs the node for `duration`, takes its output, and returns its last batch for each peer that has one.
-fn batches_after(duration: Duration, node: &mut ControlledNode) -> BTreeMap<String, Value> {
+fn batches_after(duration: Duration, node: &mut TestNode) -> BTreeMap<String, Value> {
     node.run_for(duration);
     iter::from_fn(|| node.next_line())
         .map(|line| serde_json::from_str::<Value>(&line).unwrap())

@@ -4,7 +4,7 @@ use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 
-use storage::Disks;
+use glomers::Disks;
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
@@ -13,8 +13,7 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
     let cluster = |seed, &windows: &Windows| {
         Simulation::new(seed).nodes(
             5,
-            Disks::default()
-                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, windows)),
+            Disks::default().give_to(move |cx| Strategy::Hardened.node(cx, windows)),
         )
     };
     let load = |_: &_| Load::of(workload::Broadcast);

@@ -37,7 +37,6 @@ use glomers::Context;
 use tokio::time::sleep;
 
 use delivery::DeliveryTimes;
-use storage::Storage;
 
 /// The time at which a fault begins.
 const FAULT_AT: Duration = secs(5);
@@ -178,7 +177,7 @@ fn cluster(node_count: usize) -> Simulation {
     Simulation::new(Seed(0))
         .nodes(node_count, |cx: &Context| {
             // The batching windows limit how long a node may delay a value.
-            Strategy::Hardened.node(cx, Storage::volatile(), Windows::balanced())
+            Strategy::Hardened.node(cx, Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))
 }

@@ -6,12 +6,11 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use glomers::{AnyNode, Context};
-use storage::Storage;
 
 use crate::common::{assert_converged_after, load};
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Simple.node(cx, Storage::volatile(), Windows::balanced())
+    Strategy::Simple.node(cx, Windows::balanced())
 }
 
 fn cluster(seed: Seed, node_count: usize) -> Simulation {

@@ -10,14 +10,13 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 
 use crate::common::load;
 
 pub(crate) fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Windows::balanced())
+            strategy.node(cx, Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))
 }

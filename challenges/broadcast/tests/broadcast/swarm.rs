@@ -4,8 +4,8 @@
 use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
+use glomers::Disks;
 use glomers::prelude::*;
-use storage::Disks;
 
 /// Returns a *swarm*, a generator of random test configurations.
 pub(crate) fn swarm() -> Swarm {
@@ -37,8 +37,7 @@ pub(crate) fn run(config: &Configuration) -> Run {
         .simulation()
         .nodes(
             config.nodes,
-            Disks::new(ms(2))
-                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, windows)),
+            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, windows)),
         )
         .note(format_args!("{windows:?}"))
         .run(config.load())

@@ -7,9 +7,8 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use g_counter::{Options, Strategy};
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, TestNode};
 use serde_json::{Value, json};
-use test_support::controlled_node::ControlledNode;
 
 use crate::load;
 use crate::reads::assert_reads_are_fresh;
@@ -151,7 +150,7 @@ fn idle_nodes_read_an_add_whose_push_and_node_were_lost() {
 }
 
 /// Takes the node's next message, which must be a request of this `kind`, and answers it as seq-kv.
-fn answer(node: &mut ControlledNode, kind: &str, mut reply: Value) -> Value {
+fn answer(node: &mut TestNode, kind: &str, mut reply: Value) -> Value {
     node.run_for(ms(1));
     let request = node.next_body().expect("the node sends a request");
     assert_eq!(request["type"], kind, "{request}");
@@ -162,7 +161,7 @@ fn answer(node: &mut ControlledNode, kind: &str, mut reply: Value) -> Value {
 }
 
 /// Answers a refresh of one key.
-fn answer_refresh(node: &mut ControlledNode, total: u64) {
+fn answer_refresh(node: &mut TestNode, total: u64) {
     answer(node, "write", json!({"type": "write_ok"}));
     answer(node, "read", json!({"type": "read_ok", "value": total}));
 }
@@ -171,7 +170,7 @@ fn answer_refresh(node: &mut ControlledNode, total: u64) {
 /// stores 3, and the error for the second copy arrives first.
 #[test]
 fn duplicated_compare_and_set_counts_once() {
-    let mut n0 = ControlledNode::start("n0", &["n0"], node).unwrap();
+    let mut n0 = TestNode::start(node);
     n0.send("c1", json!({"type": "add", "msg_id": 1, "delta": 3}));
     answer_refresh(&mut n0, 0);
     answer(&mut n0, "cas", json!({"type": "error", "code": 22}));
@@ -186,7 +185,7 @@ fn duplicated_compare_and_set_counts_once() {
 
 #[test]
 fn add_that_would_overflow_the_total_is_refused() {
-    let mut n0 = ControlledNode::start("n0", &["n0"], node).unwrap();
+    let mut n0 = TestNode::start(node);
     n0.send("c1", json!({"type": "add", "msg_id": 1, "delta": 1}));
     answer_refresh(&mut n0, u64::MAX);
     assert_eq!(n0.next_body().unwrap()["code"], 12);
@@ -195,7 +194,7 @@ fn add_that_would_overflow_the_total_is_refused() {
 /// Otherwise, a network that keeps repeating an old push would keep the node from asking the store.
 #[test]
 fn duplicated_push_does_not_end_a_silence() {
-    let mut n0 = ControlledNode::start("n0", &["n0", "n1"], node).unwrap();
+    let mut n0 = TestNode::in_cluster("n0", &["n0", "n1"], node).unwrap();
     let push = json!({"type": "push", "total": 3});
     n0.send("n1", push.clone());
     n0.run_for(secs(1));
@@ -209,7 +208,7 @@ fn duplicated_push_does_not_end_a_silence() {
 
 #[test]
 fn push_from_a_client_is_refused() {
-    let mut n0 = ControlledNode::start("n0", &["n0"], node).unwrap();
+    let mut n0 = TestNode::start(node);
     n0.send("c1", json!({"type": "push", "msg_id": 1, "total": 3}));
     assert_eq!(n0.next_body().unwrap()["code"], 10);
 }

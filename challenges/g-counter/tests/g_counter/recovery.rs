@@ -4,10 +4,9 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
 use g_counter::{GCounter, Options};
-use glomers::Context;
+use glomers::{Context, TestNode};
 use serde_json::json;
 
-use test_support::controlled_node::ControlledNode;
 use test_support::recovery::{Bounds, assert_recovers};
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
@@ -44,7 +43,7 @@ fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
 
 #[test]
 fn requests_get_errors_while_the_store_is_down_and_the_add_is_stored_later() {
-    let mut n0 = ControlledNode::start("n0", &["n0"], node).unwrap();
+    let mut n0 = TestNode::start(node);
     n0.send("c1", json!({"type": "add", "msg_id": 1, "delta": 7}));
     n0.send("c1", json!({"type": "read", "msg_id": 2}));
     n0.run_for(ms(4990));

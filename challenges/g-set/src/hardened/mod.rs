@@ -11,7 +11,6 @@ use std::rc::Rc;
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
-use storage::Disk;
 
 /// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
 /// nodes is under a second. This holds even if a partition forces the element to take several hops. DESIGN.md derives
@@ -59,10 +58,10 @@ pub(crate) struct GSet {
 
 impl GSet {
     /// Creates a node with the elements on its disk, which it replicates once per `round`.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+    pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut elements = BTreeSet::new();
         let restore = |_, element| _ = elements.insert(element);
-        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        let dissemination = Dissemination::open(cx, "g-set", Windows::every(round), restore)?;
         Ok(Self {
             elements: RefCell::new(Rc::new(elements)),
             dissemination,
@@ -103,10 +102,6 @@ impl Node for GSet {
         };
         // Report this node's state, so that Eddy can display it.
         cx.show(|| displayed_state(&self.elements.borrow()));
-        if reply.is_some() {
-            // A client must not learn of an element that a crash could still erase.
-            self.dissemination.sync().await;
-        }
         Ok(reply)
     }
 

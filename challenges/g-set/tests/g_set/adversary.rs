@@ -5,8 +5,8 @@ use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_set::{ROUND, Strategy};
 use glomers::Context;
 
-use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
+use test_support::durability::without_disk;
 
 /// Returns a swarm (a generator of random test configurations). Each run lasts 6 s, and the last second has no faults.
 /// Such short runs are enough, because g-set nodes never have to wait for an election.
@@ -21,7 +21,7 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), ROUND)
+            strategy.node(without_disk(cx), ROUND)
         })
         .run(config.load())
 }

@@ -3,13 +3,12 @@
 use g_set::{ROUND, Strategy};
 use glomers::{AnyNode, Context, Result};
 use serde_json::json;
-use storage::Storage;
 use test_support::durability::{Subject, count_from_zero};
 
 use crate::claims::challenge;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, ROUND)
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, ROUND)
 }
 
 fn subject() -> Subject {

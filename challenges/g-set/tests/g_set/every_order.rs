@@ -6,7 +6,6 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use g_set::{ROUND, Strategy};
 use glomers::Context;
-use storage::Storage;
 
 #[test]
 #[ignore = "an exhaustive search"]
@@ -29,7 +28,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 /// then return every element.
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
-        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), ROUND);
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, ROUND);
         let load = Load::of(workload::GSet)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -25,13 +25,13 @@ use eddy_harness::workload;
 use g_set::{ROUND, Strategy};
 use glomers::Context;
 use lower_bound::{HOP_LATENCY, NODES, elements_in_read, median_latencies, node_of};
-use storage::Storage;
+use test_support::durability::without_disk;
 
 /// Creates a five-node cluster with a network latency of 100 ms. The nodes gossip their new elements once per `ROUND`.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(NODES, |cx: &Context| {
-            Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
+            Strategy::Hardened.node(without_disk(cx), ROUND)
         })
         .latency(Latency::constant(HOP_LATENCY))
 }

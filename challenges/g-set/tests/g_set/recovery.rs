@@ -4,7 +4,7 @@ use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 use g_set::{ROUND, Strategy};
 
-use storage::Disks;
+use glomers::Disks;
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
@@ -12,7 +12,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| {
         Simulation::new(seed).nodes(
             node_count,
-            Disks::default().give_to(|cx, storage| Strategy::Hardened.node(cx, storage, ROUND)),
+            Disks::default().give_to(|cx| Strategy::Hardened.node(cx, ROUND)),
         )
     };
     let load = |_: &_| Load::of(workload::GSet);

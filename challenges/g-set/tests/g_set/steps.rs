@@ -8,16 +8,13 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
 use g_set::{ROUND, Strategy};
 use glomers::Context;
-use storage::Storage;
 
 use crate::load;
 use crate::lower_bound::HOP_LATENCY;
 
 fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(5, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), ROUND)
-        })
+        .nodes(5, move |cx: &Context| strategy.node(cx, ROUND))
         .latency(Latency::constant(HOP_LATENCY))
 }
 

@@ -8,10 +8,9 @@ use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, TestNode};
 use jobs::Strategy;
 use serde_json::json;
-use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::{LATENCY, NODES, Scenario, analysis, load};
 use crate::swarm::swarm;
@@ -114,7 +113,7 @@ fn random_faults_are_tolerated() {
 
 #[test]
 fn retry_neither_waits_for_its_job_nor_runs_it_again() {
-    let mut worker = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    let mut worker = TestNode::in_cluster("n0", &["n0", "n1"], node).expect("it starts");
     worker.send(
         "c1",
         json!({"type": "capacity", "slots": 1, "ms_per_unit": 100}),

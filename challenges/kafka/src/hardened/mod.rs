@@ -15,7 +15,7 @@
 //! | idea | what happens | where |
 //! |---|---|---|
 //! | replication | The leader commits what all in-sync replicas have. | `raise_high_water_mark` in `shard/leader.rs` |
-//! | durability | Nothing leaves a node before its changes are on disk. | `flush_output` in this file |
+//! | durability | The node stores its changes, which the runtime syncs before any message leaves. | `flush_output` in this file |
 //! | restart | The node gets a new incarnation, and is a follower with its stored journals. | `replay` in `shard/durable.rs` |
 //! | lost disk | The node is a new member. | `register` in `registration.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
@@ -91,7 +91,6 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use glomers::prelude::*;
-use storage::{Disk, RecordLog, StartMode};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
@@ -160,10 +159,9 @@ enum Message<'a> {
 /// A node of the cluster. It performs the I/O for its broker.
 pub(crate) struct Kafka {
     broker: RefCell<Broker>,
-    log: RecordLog<Record>,
     /// What the disk held when the node started.
     disk_history: DiskHistory,
-    /// For each peer, the `member_since` of its latest disk in `log`.
+    /// For each peer, the `member_since` of its latest stored disk.
     stored_peers: RefCell<BTreeMap<usize, u64>>,
     /// Notified when the broker has started.
     start_signal: Notify,
@@ -178,7 +176,7 @@ pub(crate) struct Kafka {
 
 impl Kafka {
     /// Creates a node with the journals on its disk.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, settings: Settings) -> Result<Self> {
+    pub(crate) fn open(cx: &Context, settings: Settings) -> Result<Self> {
         let nodes = cx.nodes();
         settings
             .check(nodes.len())
@@ -189,16 +187,9 @@ impl Kafka {
             .expect("the node list contains this node");
         let mut broker = Broker::new(own_index, nodes.len(), settings);
         let is_single_node = nodes.len() == 1;
-        if is_single_node && disk.start_mode() == StartMode::Rejoin {
-            return Err(Error::crash(
-                "this node has lost its data directory, and its cluster has no other node: refusing to start, since \
-                 offsets would be reused",
-            ));
-        }
-        let (log, disk_history) = records::recover(cx, disk, &mut broker)?;
+        let disk_history = records::recover(cx, &mut broker)?;
         let node = Self {
             broker: RefCell::new(broker),
-            log,
             stored_peers: RefCell::new(
                 disk_history
                     .peers
@@ -321,21 +312,19 @@ impl Kafka {
         })
     }
 
-    /// Stores the broker's changes, and sends every batch that is due once they are durable. Also wakes the timer task and
-    /// the proposal task if they have new work.
+    /// Stores the broker's changes, and sends every batch that is due. Also wakes the timer task and the proposal task
+    /// if they have new work.
     fn flush_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         let now = Instant::now();
         for change in broker.take_changes() {
-            self.log.append(&Record::Shard(change));
+            cx.store(&Record::Shard(change));
         }
         for (node, mut batch) in broker.take_due_batches(now) {
             // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
             batch.word = cx.is_watched().then(|| batch.describe());
             batch.disk = Some(self.disk_history.id);
-            let cx = cx.clone();
-            self.log
-                .after_sync(move || cx.send(&cx.nodes()[node], &Message::Batch(&batch)));
+            cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
         for event in broker.take_events() {
             cx.log(&event.describe(cx.nodes()));
@@ -356,8 +345,6 @@ impl Kafka {
     /// Waits until the other nodes are running. Then registers this incarnation and starts the broker.
     async fn start(&self, cx: &Context) {
         cx.wait_for_cluster().await;
-        // lin-kv must not learn the ID of a disk that could still forget it.
-        self.log.sync().await;
         let records = self.broker.borrow().records();
         let registration = loop {
             match registration::register(cx, &self.disk_history, &records).await {
@@ -370,7 +357,7 @@ impl Kafka {
     }
 
     fn start_broker(&self, registration: Registration, cx: &Context) {
-        self.log.append(&Record::Registration(registration));
+        cx.store(&Record::Registration(registration));
         self.broker.borrow_mut().start(registration, Instant::now());
         self.start_signal.notify_waiters();
         self.flush_output(cx);
@@ -407,7 +394,6 @@ impl Kafka {
                 let Some(proposal) = self.broker.borrow_mut().take_proposal() else {
                     break;
                 };
-                self.log.sync().await;
                 let outcome = leadership::propose(cx, &proposal).await;
                 let mut broker = self.broker.borrow_mut();
                 let now = Instant::now();
@@ -426,7 +412,7 @@ impl Kafka {
     }
 
     /// Stores which disk the sender of a batch has, if that is news.
-    fn store_peer_disk(&self, sender: usize, batch: &Batch) {
+    fn store_peer_disk(&self, sender: usize, batch: &Batch, cx: &Context) {
         let member_since = batch.member_since();
         let mut stored_peers = self.stored_peers.borrow_mut();
         let stored_since = stored_peers.entry(sender).or_default();
@@ -434,8 +420,7 @@ impl Kafka {
             && member_since > *stored_since
         {
             *stored_since = member_since;
-            self.log
-                .append(&Record::Peer(sender, PeerDisk { id, member_since }));
+            cx.store(&Record::Peer(sender, PeerDisk { id, member_since }));
         }
     }
 
@@ -446,7 +431,7 @@ impl Kafka {
             .iter()
             .position(|node| **node == *cx.sender())
             .ok_or_else(|| Error::abort("only brokers send batches"))?;
-        self.store_peer_disk(sender, &batch);
+        self.store_peer_disk(sender, &batch, cx);
         self.update_broker(cx, |broker| broker.receive(sender, batch, Instant::now()));
         Ok(())
     }
@@ -471,8 +456,6 @@ impl Node for Kafka {
                 return Ok(None);
             }
         };
-        // A client must not learn of an entry or a commit that a crash could still erase.
-        self.log.sync().await;
         Ok(Some(reply))
     }
 

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use glomers::disk::Lifetime;
 use glomers::prelude::*;
-use storage::{Disk, RecordLog};
 
 use crate::hardened::broker::Broker;
 use crate::hardened::registration::{DiskHistory, PeerDisk, Registration};
@@ -27,30 +27,31 @@ pub(super) enum Record {
     Shard(ShardChange),
 }
 
-/// Restores the shards of `broker` from a disk, and opens the disk for writing. A new disk gets an ID.
-pub(super) fn recover(
-    cx: &Context,
-    disk: Box<dyn Disk>,
-    broker: &mut Broker,
-) -> Result<(RecordLog<Record>, DiskHistory)> {
+/// Restores the shards of `broker` from the node's disk. A new disk gets an ID.
+pub(super) fn recover(cx: &Context, broker: &mut Broker) -> Result<DiskHistory> {
     let mut stored_id = None;
     let mut last_registration = None;
     let mut peers = BTreeMap::new();
-    let log = RecordLog::open(cx, disk, FORMAT_VERSION, |record| match record {
+    let disk = cx.open_journal("kafka", FORMAT_VERSION, |record| match record {
         Record::Disk(id) => stored_id = Some(id),
         Record::Registration(registration) => last_registration = Some(registration),
         Record::Peer(node, disk) => _ = peers.insert(node, disk),
         Record::Shard(change) => broker.replay(change),
     })?;
+    if cx.peers().is_empty() && stored_id.is_none() && disk.lifetime == Lifetime::Replacement {
+        return Err(Error::crash(
+            "this node has lost its data directory, and its cluster has no other node: refusing to start, since \
+             offsets would be reused",
+        ));
+    }
     let id = stored_id.unwrap_or_else(|| {
         let id = cx.rng().random();
-        log.append(&Record::Disk(id));
+        cx.store(&Record::Disk(id));
         id
     });
-    let history = DiskHistory {
+    Ok(DiskHistory {
         id,
         last_registration,
         peers,
-    };
-    Ok((log, history))
+    })
 }

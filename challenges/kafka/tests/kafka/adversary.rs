@@ -8,10 +8,10 @@ use glomers::Context;
 use kafka::{Settings, Strategy};
 
 use crate::analysis;
-use storage::Storage;
 use test_support::attack::{
     Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
 };
+use test_support::durability::without_disk;
 
 /// Returns a swarm, which is a generator of random test configurations. The request rate is low, which keeps the runs
 /// cheap. The configurations never kill nodes, because the nodes do not persist their state.
@@ -26,7 +26,7 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Settings::default())
+            strategy.node(without_disk(cx), Settings::default())
         })
         .run(config.load())
 }

@@ -10,9 +10,7 @@ use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large
 use test_support::recovery::Bounds;
 
 pub(crate) fn challenge() -> Challenge {
-    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
-        strategy.node(cx, storage, Settings::default())
-    });
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Settings::default()));
     Challenge {
         simple_limits: Some(|_| Limits {
             max_latency: Duration::MAX,

@@ -7,12 +7,11 @@ use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::workload;
-use glomers::Context;
+use glomers::{Context, TestNode};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
-use storage::Storage;
 use test_support::conditions::crash;
-use test_support::controlled_node::ControlledNode;
+use test_support::durability::without_disk;
 
 use crate::{Outcomes, analysis, cluster};
 
@@ -108,7 +107,7 @@ fn with_a_minimum_of_two_replicas_two_nodes_acknowledge_a_send_and_lose_it() {
         min_in_sync: Some(2),
         ..Settings::default()
     };
-    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
+    let make_node = move |cx: &Context| Strategy::Hardened.node(without_disk(cx), settings);
     let cluster = Simulation::new(1).nodes(5, make_node);
     let run = run(cluster, two_of_five_go_on_alone_and_crash());
     let acks = messages(&run, "send_ok");
@@ -206,9 +205,8 @@ fn replicas_that_cannot_reach_each_other_settle_on_one_leader() {
 /// The leader claims to have committed a request that n1 has never made.
 #[test]
 fn node_that_finds_a_broken_invariant_stops() {
-    let make_node =
-        |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), Settings::default());
-    let mut n1 = ControlledNode::start("n1", &["n0", "n1"], make_node).expect("the node starts");
+    let make_node = |cx: &Context| Strategy::Hardened.node(without_disk(cx), Settings::default());
+    let mut n1 = TestNode::in_cluster("n1", &["n0", "n1"], make_node).expect("the node starts");
     n1.send("n0", json!({"type": "batch", "incarnation": 1}));
     let registration = n1.next_body().expect("the node registers");
     n1.send(

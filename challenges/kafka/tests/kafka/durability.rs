@@ -3,13 +3,12 @@
 use glomers::{AnyNode, Context, Result};
 use kafka::{Settings, Strategy};
 use serde_json::json;
-use storage::Storage;
 use test_support::durability::{Subject, count_from_zero};
 
 use crate::claims::challenge;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, Settings::default())
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, Settings::default())
 }
 
 fn subject() -> Subject {

@@ -8,7 +8,6 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
 use kafka::{Settings, Strategy};
-use storage::Storage;
 
 use crate::analysis;
 
@@ -28,8 +27,7 @@ fn logs_stay_consistent_under_every_schedule() {
             budget: Duration::ZERO,
             ..Settings::default()
         };
-        let make_node =
-            move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
+        let make_node = move |cx: &Context| Strategy::Hardened.node(cx, settings);
         let load = Load::of(workload::Kafka)
             .client(0, [r#"send [[:send "k" 1]]"#])
             .client(1, [r#"assign ["k"]"#, "poll [[:poll]]"]);

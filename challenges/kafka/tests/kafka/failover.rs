@@ -11,12 +11,11 @@ use eddy_harness::steering::Schedule;
 use glomers::AnyNode;
 use glomers::prelude::*;
 use kafka::{Settings, Strategy};
-use storage::Storage;
 
 use super::{assert_all_ok, load, node_of, requests};
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Failover.node(cx, Storage::volatile(), Settings::default())
+    Strategy::Failover.node(cx, Settings::default())
 }
 
 fn three_nodes(seed: Seed) -> Simulation {

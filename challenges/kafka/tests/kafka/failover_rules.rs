@@ -3,14 +3,12 @@
 
 use std::time::Duration;
 
-use glomers::Context;
+use glomers::{Context, TestNode};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 
 struct Cluster {
-    n0: ControlledNode,
+    n0: TestNode,
     /// The leadership record in lin-kv.
     record: Value,
     /// Whether compare-and-set requests fail to reach lin-kv.
@@ -26,10 +24,9 @@ fn member(node: &str) -> Value {
 impl Cluster {
     /// Returns a cluster of three nodes, which n0 leads in epoch 1.
     fn with_in_sync_followers(followers: &[&str]) -> Self {
-        let make_node =
-            |cx: &Context| Strategy::Failover.node(cx, Storage::volatile(), Settings::default());
+        let make_node = |cx: &Context| Strategy::Failover.node(cx, Settings::default());
         let mut cluster = Self {
-            n0: ControlledNode::start("n0", &["n0", "n1", "n2"], make_node).unwrap(),
+            n0: TestNode::in_cluster("n0", &["n0", "n1", "n2"], make_node).unwrap(),
             record: Value::Null,
             loses_proposals: false,
             sent: Vec::new(),

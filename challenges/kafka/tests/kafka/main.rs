@@ -30,9 +30,9 @@ use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
-use glomers::Context;
+use glomers::{Context, Disks};
 use kafka::{Settings, Strategy};
-use storage::{Disks, Storage};
+use test_support::durability::without_disk;
 
 /// Returns a cluster with default settings, whose nodes lose their disks in every crash.
 fn cluster(seed: Seed, node_count: usize) -> Simulation {
@@ -41,13 +41,13 @@ fn cluster(seed: Seed, node_count: usize) -> Simulation {
 
 fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
     Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-        Strategy::Hardened.node(cx, Storage::volatile(), settings)
+        Strategy::Hardened.node(without_disk(cx), settings)
     })
 }
 
 /// Returns a cluster whose nodes keep their disks.
 fn cluster_with_disks(settings: Settings, seed: Seed, node_count: usize) -> Simulation {
-    let make_node = move |cx: &Context, storage| Strategy::Hardened.node(cx, storage, settings);
+    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, settings);
     Simulation::new(seed).nodes(node_count, Disks::new(ms(1)).give_to(make_node))
 }
 

@@ -14,7 +14,6 @@ use super::{analysis, cluster, cluster_with, load, one_replica, requests};
 use eddy_harness::history::Kind;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run};
-use storage::Storage;
 
 /// Returns a client workload at the official rate of 1,000 ops/s. It runs just long enough to measure the message count
 /// and the latency.
@@ -117,9 +116,7 @@ fn all_requests_succeed_on_slow_links_once_the_cluster_has_started() {
 fn same_seed_produces_same_messages() {
     let run = |settings: Settings| {
         Simulation::new(7)
-            .nodes(3, move |cx: &Context| {
-                Strategy::Hardened.node(cx, Storage::volatile(), settings)
-            })
+            .nodes(3, move |cx: &Context| Strategy::Hardened.node(cx, settings))
             .latency(Latency::exponential(ms(5)))
             .record_all_messages()
             .run(load(3, 300.0).time_limit(secs(5)))

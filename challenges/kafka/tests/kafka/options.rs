@@ -3,10 +3,8 @@
 use std::process::{Command, Output};
 
 use eddy_harness::tools::time_limit;
-use glomers::Context;
+use glomers::{Context, TestNode};
 use kafka::{Settings, Strategy};
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 
 fn run_kafka(args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kafka"));
@@ -60,8 +58,10 @@ fn minimum_above_the_number_of_replicas_fails_at_init() {
         min_in_sync: Some(3),
         ..Settings::default()
     };
-    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), settings);
-    let error = ControlledNode::start("n0", &["n0", "n1"], make_node).err();
+    let make_node = move |cx: &Context| Strategy::Hardened.node(cx, settings);
+    let error = TestNode::in_cluster("n0", &["n0", "n1"], make_node)
+        .err()
+        .map(|error| error.text);
     let expected =
         "--min-in-sync is 3, but must be between 1 and the number of replicas, which is 2";
     assert_eq!(error.as_deref(), Some(expected));

@@ -7,10 +7,9 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::{Command, Schedule, ScheduledCommand};
 use eddy_harness::workload;
-use glomers::Context;
+use glomers::{Context, Disks};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
-use storage::Disks;
 use test_support::conditions::crash;
 
 type Timeline = Vec<(Duration, Command)>;
@@ -137,8 +136,7 @@ fn restarted_node_that_is_cut_off_refuses_to_list_offsets_until_it_has_caught_up
 
 /// Returns a cluster with a new lin-kv, and with disks that may be old.
 fn three_nodes_on(disks: &Disks, seed: Seed) -> Simulation {
-    let make_node =
-        |cx: &Context, storage| Strategy::Hardened.node(cx, storage, Settings::default());
+    let make_node = |cx: &Context| Strategy::Hardened.node(cx, Settings::default());
     Simulation::new(seed).nodes(3, disks.clone().give_to(make_node))
 }
 
@@ -203,7 +201,8 @@ fn node_that_never_ran_does_not_hold_up_a_start_under_a_new_lin_kv() {
         } else {
             Strategy::Hardened
         };
-        strategy.node(cx, (&first_disks).into(), Settings::default())
+        first_disks.attach(cx);
+        strategy.node(cx, Settings::default())
     };
     let kill = (
         ms(0),

@@ -8,12 +8,11 @@ use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
-use storage::Storage;
 
 use super::{analysis, load, requests};
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Simple.node(cx, Storage::volatile(), Settings::default())
+    Strategy::Simple.node(cx, Settings::default())
 }
 
 #[test]

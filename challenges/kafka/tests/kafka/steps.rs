@@ -12,11 +12,9 @@ use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, WarningKind, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, TestNode};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 
 use super::{Outcomes, analysis, load, requests};
 
@@ -25,7 +23,7 @@ use super::{Outcomes, analysis, load, requests};
 fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Settings::default())
+            strategy.node(cx, Settings::default())
         })
         .latency(Latency::constant(ms(1)))
 }
@@ -95,7 +93,7 @@ fn warnings(
 #[test]
 fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
     for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
-        let warnings = warnings(move |cx| step.node(cx, Storage::volatile(), Settings::default()));
+        let warnings = warnings(move |cx| step.node(cx, Settings::default()));
         assert!(warnings.is_empty(), "{step:?}: {warnings:?}");
     }
 }
@@ -147,9 +145,8 @@ fn message_with_an_integer_beyond_64_bits_is_refused() {
     ];
     for step in steps {
         for (msg, is_refused) in cases {
-            let make_node =
-                move |cx: &Context| step.node(cx, Storage::volatile(), Settings::default());
-            let mut node = ControlledNode::start("n0", &["n0"], make_node).unwrap();
+            let make_node = move |cx: &Context| step.node(cx, Settings::default());
+            let mut node = TestNode::start(make_node);
             let body = format!(r#"{{"type": "send", "msg_id": 1, "key": "a", "msg": {msg}}}"#);
             node.deliver(format!(r#"{{"src": "c1", "dest": "n0", "body": {body}}}"#));
             let has_refused = iter::from_fn(|| node.next_body()).any(|body| body["code"] == 12);

@@ -3,9 +3,9 @@
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
+use glomers::Disks;
 use glomers::prelude::*;
 use kafka::{Settings, Strategy};
-use storage::Disks;
 
 /// Returns a *swarm*: a generator of random test configurations.
 ///
@@ -28,8 +28,7 @@ pub(crate) fn run(config: &Configuration) -> Run {
         .simulation()
         .nodes(
             config.nodes,
-            Disks::new(ms(2))
-                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, settings)),
+            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, settings)),
         )
         .nemesis(Kill::of(Target::All).between(kill_at, kill_at + secs(1)))
         .run(config.load())

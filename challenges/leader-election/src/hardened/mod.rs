@@ -17,8 +17,7 @@ use std::cell::{Cell, RefCell};
 use std::io;
 
 use glomers::prelude::*;
-use raft::{Admission, Command, Outbound, Record, Recovered, Wal};
-use storage::Disk;
+use raft::{Admission, Command, Outbound, Record, Recovered, StartMode, Wal};
 use tokio::sync::Notify;
 
 pub use timing::Timing;
@@ -119,27 +118,22 @@ impl Node for Lease {
 }
 
 impl Lease {
-    /// Creates a node, and restores its term and vote from `disk`.
+    /// Creates a node, and restores its term and vote from its disk. Without a `start_mode`, the disk determines it.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(
         cx: &Context,
-        disk: impl Into<Box<dyn Disk>>,
+        start_mode: Option<StartMode>,
         timing: Timing,
         clock: Clock,
     ) -> Result<Self> {
-        let disk = disk.into();
-        let start_mode = disk.start_mode();
         let Recovered {
             wal,
             persistent,
-            warning,
-        } = Wal::recover::<NoCommand>(disk, MAX_LOG_BYTES)?;
-        if let Some(warning) = warning {
-            cx.log(&warning);
-        }
+            default_start_mode,
+        } = raft::recover::<NoCommand>(cx, MAX_LOG_BYTES)?;
         let id = NodeId::from(cx.id());
         let term = persistent.current_term;
         let term_and_vote = (term, persistent.voted_for.map(NodeId::from));
@@ -149,7 +143,7 @@ impl Lease {
         // one filter, which is stored as group 0.
         let admission = elector
             .admission(wal.admission_state(0).cloned(), seed)
-            .with_start_mode(start_mode);
+            .with_start_mode(start_mode.unwrap_or(default_start_mode));
         Ok(Self {
             admission: RefCell::new(admission),
             elector: RefCell::new(elector),

@@ -7,8 +7,8 @@ use test_support::claims::{Challenge, Limits, Step, large_clusters};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
-        strategy.node(cx, storage, Timing::default(), Clock::at_rate(1.0))
+    let steps = Step::all(|strategy: Strategy, cx| {
+        strategy.node(cx, None, Timing::default(), Clock::at_rate(1.0))
     });
     Challenge {
         simple_limits: Some(limits),

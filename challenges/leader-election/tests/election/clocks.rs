@@ -25,7 +25,7 @@ fn run_with_drift(seed: Seed, node: usize, factor: f64) -> Run {
     };
     let options = LeaseOptions {
         timing,
-        disks: storage::Disks::default(),
+        disks: glomers::Disks::default(),
         clock_rates: [vec![1.0; node], vec![1.0 / factor]].concat(),
     };
     let partition = LeaderNemesis::new(LeaderFault::Isolate, &claim).between(secs(2), secs(6));

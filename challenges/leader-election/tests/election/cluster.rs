@@ -15,10 +15,9 @@ use eddy_harness::net::{EndpointId, FaultId, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::{self, LeaderElectionAnalysis};
-use glomers::{AnyNode, Context, Node, Result};
+use glomers::{AnyNode, Context, Disks, Node, Result};
 use leader_election::{Clock, Lease, Timing};
 use serde_json::json;
-use storage::Disks;
 
 use self::programs::{step1_first_live, step2_bully, step3_majority};
 pub(crate) use leader_election::Strategy;
@@ -102,10 +101,10 @@ pub(crate) fn node_factory(
             Strategy::Bully => claim.observe(step2_bully::MyNode::new(cx)),
             Strategy::Majority => claim.observe(step3_majority::MyNode::new(cx)),
             Strategy::Hardened => {
-                let disk = options.disks.open(cx.id(), &mut cx.rng());
+                cx.set_disk(options.disks.open(cx.id(), &mut cx.rng()));
                 let rate = options.clock_rates.get(node_index(cx)).copied();
                 let clock = Clock::at_rate(rate.unwrap_or(1.0));
-                claim.observe(Lease::new(cx, disk, options.timing.clone(), clock)?)
+                claim.observe(Lease::new(cx, None, options.timing.clone(), clock)?)
             }
             _ => panic!("{strategy:?} is not supported"),
         })

@@ -4,12 +4,13 @@ use glomers::{AnyNode, Context, Result};
 use leader_election::{Clock, Strategy, Timing};
 use serde_json::json;
 
-use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{
+    DataDir, assert_other_list_of_nodes_is_refused, assert_second_process_exits,
+};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
-use storage::Storage;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, Timing::default(), Clock::at_rate(1.0))
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, None, Timing::default(), Clock::at_rate(1.0))
 }
 
 /// The test uses a data directory that an earlier release wrote. The directory contains a vote in term 1. The node
@@ -39,4 +40,9 @@ fn second_process_exits_if_data_dir_is_locked() {
 #[test]
 fn new_node_waits_for_the_others_only_with_data_dir() {
     assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_leader-election"));
+}
+
+#[test]
+fn log_of_another_list_of_nodes_is_refused() {
+    assert_other_list_of_nodes_is_refused(make_node);
 }

@@ -3,7 +3,7 @@
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::simulation::{Load, secs};
 use eddy_harness::workload;
-use storage::Disks;
+use glomers::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};
 

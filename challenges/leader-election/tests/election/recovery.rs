@@ -3,18 +3,18 @@
 
 use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
-use glomers::{Context, Result};
+use glomers::{Context, Disks, Result};
 use leader_election::{Clock, Lease, Timing};
 
+use raft::StartMode;
 use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
-use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<Lease> {
-    Lease::new(cx, disk, Timing::default(), Clock::at_rate(1.0))
+fn node(cx: &Context, start_mode: StartMode) -> Result<Lease> {
+    Lease::new(cx, Some(start_mode), Timing::default(), Clock::at_rate(1.0))
 }
 
 fn load() -> Load {
@@ -26,7 +26,8 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-            node(cx, disks.open(cx.id(), &mut cx.rng()))
+            disks.attach(cx);
+            node(cx, StartMode::Infer)
         })
     };
     assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| load());

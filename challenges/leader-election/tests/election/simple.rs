@@ -8,23 +8,16 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Simulation, ms, secs};
 use eddy_harness::steering::Schedule;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Result, TestNode};
 use leader_election::{Clock, Strategy, Timing};
 use serde_json::{Value, json};
-use storage::Storage;
 use test_support::attack::{Traffic, assert_survives};
-use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::{LATENCY, analysis, load};
 use crate::swarm::swarm;
 
 fn node(cx: &Context) -> Result<AnyNode> {
-    Strategy::Simple.node(
-        cx,
-        Storage::volatile(),
-        Timing::default(),
-        Clock::at_rate(1.0),
-    )
+    Strategy::Simple.node(cx, None, Timing::default(), Clock::at_rate(1.0))
 }
 
 /// Runs a configuration with wall clocks that are as wrong as the solution allows.
@@ -88,7 +81,7 @@ fn large_clock_skew_can_lower_the_term_but_leaves_one_leader() {
 }
 
 /// Runs the node until it sends a message of this type, and returns the body.
-fn await_message(node: &mut ControlledNode, kind: &str) -> Value {
+fn await_message(node: &mut TestNode, kind: &str) -> Value {
     for _ in 0..2000 {
         match node.next_body() {
             Some(body) if body["type"] == kind => return body,
@@ -100,7 +93,7 @@ fn await_message(node: &mut ControlledNode, kind: &str) -> Value {
 }
 
 /// Plays n1, which agrees to the node's next request of this type after a delay.
-fn agree_after(node: &mut ControlledNode, kind: &str, delay_ms: u64) {
+fn agree_after(node: &mut TestNode, kind: &str, delay_ms: u64) {
     let id = await_message(node, kind)["msg_id"].take();
     node.run_for(ms(delay_ms));
     node.send(
@@ -109,7 +102,7 @@ fn agree_after(node: &mut ControlledNode, kind: &str, delay_ms: u64) {
     );
 }
 
-fn claimed_term(node: &mut ControlledNode) -> Value {
+fn claimed_term(node: &mut TestNode) -> Value {
     node.run_for(ms(1));
     node.send("c1", json!({"type": "leader", "msg_id": 1}));
     await_message(node, "leader_ok")["term"].take()
@@ -117,7 +110,7 @@ fn claimed_term(node: &mut ControlledNode) -> Value {
 
 #[test]
 fn renewal_that_arrives_after_the_lease_has_ended_does_not_revive_the_term() {
-    let mut leader = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    let mut leader = TestNode::in_cluster("n0", &["n0", "n1"], node).expect("it starts");
     agree_after(&mut leader, "pre_vote", 0);
     agree_after(&mut leader, "vote", 0);
     agree_after(&mut leader, "vote", 0);
@@ -132,7 +125,7 @@ fn renewal_that_arrives_after_the_lease_has_ended_does_not_revive_the_term() {
 /// The round trip is just below the call timeout, which is the worst case.
 #[test]
 fn one_lost_renewal_does_not_end_the_lease() {
-    let mut leader = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    let mut leader = TestNode::in_cluster("n0", &["n0", "n1"], node).expect("it starts");
     agree_after(&mut leader, "pre_vote", 0);
     agree_after(&mut leader, "vote", 0);
     agree_after(&mut leader, "vote", 290);
@@ -146,7 +139,7 @@ fn one_lost_renewal_does_not_end_the_lease() {
 
 #[test]
 fn delayed_copy_of_a_lease_does_not_outlast_the_original() {
-    let mut voter = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    let mut voter = TestNode::in_cluster("n0", &["n0", "n1"], node).expect("it starts");
     voter.run_for(ms(1010));
     voter.send("n1", json!({"type": "vote", "msg_id": 1}));
     voter.send("c1", json!({"type": "leader", "msg_id": 1}));
@@ -162,7 +155,7 @@ fn delayed_copy_of_a_lease_does_not_outlast_the_original() {
 /// A leader whose clock is more than 1% slower than this voter's would still claim to lead at the last request.
 #[test]
 fn voter_is_bound_for_1010_ms_after_its_start_and_after_a_promise() {
-    let mut voter = ControlledNode::start("n0", &["n0", "n1", "n2"], node).expect("it starts");
+    let mut voter = TestNode::in_cluster("n0", &["n0", "n1", "n2"], node).expect("it starts");
     let mut votes_after = |wait_ms, candidate| {
         voter.run_for(ms(wait_ms));
         // Discard the voter's own pre-votes.

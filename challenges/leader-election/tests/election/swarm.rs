@@ -6,8 +6,8 @@ use glomers::prelude::*;
 use leader_election::{Clock, Timing};
 
 use crate::cluster::{Strategy, analysis, node_index};
+use glomers::Disks;
 use raft_test_support::disk_loss::DiskLoss;
-use storage::Disks;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub(crate) fn swarm() -> Swarm {
@@ -34,9 +34,9 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
     let disks = Disks::new(sync_latency);
     let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let disk = node_disk_loss.open(cx, &disks);
+        let start_mode = node_disk_loss.attach(cx, &disks);
         let clock = Clock::at_rate(clock_rates[node_index(cx)]);
-        strategy.node(cx, disk.into(), Timing::default(), clock)
+        strategy.node(cx, Some(start_mode), Timing::default(), clock)
     };
     let simulation = disk_loss
         .simulation(config)

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 use raft::{ExactJson, Message, Options, Replica};
-use storage::Disk;
 
 use crate::hardened::registers::{Change, Registers};
 
@@ -61,8 +60,8 @@ impl LinKv {
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
-        Ok(Self(Replica::new(cx, disk, options)?))
+    pub fn new(cx: &Context, options: Options) -> Result<Self> {
+        Ok(Self(Replica::new(cx, options)?))
     }
 
     /// Submits a change to the log and waits for its result. After a timeout the outcome is unknown, and submitting the

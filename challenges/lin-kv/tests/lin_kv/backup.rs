@@ -6,9 +6,8 @@ use std::rc::Rc;
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
-use glomers::Context;
+use glomers::{Context, Disks};
 use lin_kv::LinKv;
-use storage::Disks;
 
 use crate::cluster::{LATENCY, answered_fraction, load, options};
 
@@ -29,7 +28,8 @@ fn restored_follower_does_not_reuse_the_ids_of_its_commands() {
                     _ => {}
                 }
             }
-            LinKv::new(cx, disks.open(cx.id(), &mut cx.rng()), options())
+            cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
+            LinKv::new(cx, options())
         };
         let restart_at = |at| Kill::of(Target::Node(2)).between(at, at + ms(10));
         let run = Simulation::new(seed)

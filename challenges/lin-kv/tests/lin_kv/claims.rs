@@ -6,8 +6,8 @@ use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy, Watched};
+use raft::StartMode;
 use serde_json::json;
-use storage::{Disks, StartMode};
 use test_support::claims::maelstrom_options::is_acceptable;
 use test_support::claims::{
     Challenge, Limits, Options, Step, WriteAndRead, crashes, large_clusters,
@@ -15,9 +15,7 @@ use test_support::claims::{
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
-    let mut steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
-        strategy.node(cx, storage, raft_options())
-    });
+    let mut steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, raft_options()));
     steps.push(Step::new("no-term-check", |cx| {
         AnyNode::new(Watched::without_term_check(cx))
     }));
@@ -73,8 +71,14 @@ fn cluster_that_waits_for_all_nodes_is_rejected_and_the_default_is_not() {
         partition_interval_s: Some(10),
     };
     let make_waiting_node = |cx: &Context| {
-        let disk = Disks::default().open(cx.id(), &mut cx.rng());
-        LinKv::new(cx, disk.with_start_mode(StartMode::Infer), raft_options())
+        let start_mode = Some(StartMode::Infer);
+        LinKv::new(
+            cx,
+            raft::Options {
+                start_mode,
+                ..raft_options()
+            },
+        )
     };
     let mut rejected_count = 0;
     for seed in (1..=10).map(Seed) {
@@ -91,7 +95,7 @@ fn cluster_that_waits_for_all_nodes_is_rejected_and_the_default_is_not() {
 #[test]
 #[ignore = "slow"]
 fn mutant_that_replies_before_it_writes_is_caught() {
-    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
-        Strategy::Hardened.node(cx, storage, raft_options())
+    crashes::assert_catches_reply_before_write(&challenge(), |cx| {
+        Strategy::Hardened.node(cx, raft_options())
     });
 }

@@ -13,10 +13,9 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
-use glomers::{Context, Result};
+use glomers::{Context, Disks, Result};
 use lin_kv::{LinKv, REQUEST_TIMEOUT};
 use raft::Options;
-use storage::Disks;
 
 /// The one-way latency of a message.
 pub(crate) const LATENCY: Duration = ms(10);
@@ -46,8 +45,8 @@ pub(crate) fn node_factory(
 ) -> impl Fn(&Context) -> Result<LinKv> + Clone + use<> {
     let disks = disks.clone();
     move |cx: &Context| {
-        let disk = disks.open(cx.id(), &mut cx.rng());
-        LinKv::new(cx, disk, options.clone())
+        cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
+        LinKv::new(cx, options.clone())
     }
 }
 

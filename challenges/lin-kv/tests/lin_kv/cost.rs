@@ -7,7 +7,7 @@ use eddy_harness::history::Operation;
 use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_each_seed, ms, secs};
-use storage::Disks;
+use glomers::Disks;
 
 use crate::cluster::{
     answered_fraction, latencies, load, node_factory, node_of, operations, options,

@@ -4,17 +4,18 @@ use std::path::Path;
 
 use eddy_harness::simulation::{Load, Simulation, secs};
 use eddy_harness::workload;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Disks, Result, TestNode};
 use lin_kv::Strategy;
 use serde_json::json;
 
 use crate::cluster::{node_factory, operations, options};
-use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{
+    DataDir, assert_other_list_of_nodes_is_refused, assert_second_process_exits,
+};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
-use storage::{Disks, Storage};
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, options())
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, options())
 }
 
 /// `assert_no_silent_data_loss` corrupts the files in various ways. After each corruption, the node must either return
@@ -65,6 +66,25 @@ fn cluster_of_release_0_2_0_keeps_its_data() {
     assert_eq!(last_read.value.to_string(), "[1 1]");
 }
 
+/// That release did not store the list of nodes, but its cluster ID names the founders.
+#[test]
+fn log_of_release_0_2_0_is_refused_without_its_founders() {
+    let log = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.2.0/n0/raft.log");
+    let start_node = move |cx: &Context| {
+        let disks = Disks::default();
+        cx.set_disk(disks.for_node(cx));
+        disks.damage("n0", |bytes| *bytes = std::fs::read(&log).unwrap());
+        make_node(cx)
+    };
+    let error = TestNode::in_cluster("n0", &["n0"], start_node)
+        .err()
+        .unwrap();
+    assert!(
+        error.text.contains("belongs to a cluster with n"),
+        "{error}"
+    );
+}
+
 #[test]
 fn second_process_exits_if_the_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_lin-kv"));
@@ -73,4 +93,9 @@ fn second_process_exits_if_the_directory_is_locked() {
 #[test]
 fn new_node_waits_for_the_others_only_with_data_dir() {
     assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_lin-kv"));
+}
+
+#[test]
+fn log_of_another_list_of_nodes_is_refused() {
+    assert_other_list_of_nodes_is_refused(make_node);
 }

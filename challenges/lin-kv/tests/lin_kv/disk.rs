@@ -6,7 +6,7 @@ use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::{Event, Latency};
 use eddy_harness::run::warning::RecoveryStatus;
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
-use storage::Disks;
+use glomers::Disks;
 use test_support::seeds::has_default_seeds;
 use tokio::time::sleep;
 

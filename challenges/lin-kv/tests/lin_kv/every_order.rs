@@ -3,8 +3,8 @@
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
+use glomers::Disks;
 use glomers::prelude::{Cell, Context, json};
-use storage::Disks;
 
 use crate::cluster::{node_factory, options};
 

@@ -13,9 +13,9 @@ use eddy_harness::nemesis::{
 };
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
+use glomers::Disks;
 use lin_kv::REQUEST_TIMEOUT;
 use rand::seq::SliceRandom;
-use storage::Disks;
 use tokio::time::sleep;
 
 use crate::cluster::{

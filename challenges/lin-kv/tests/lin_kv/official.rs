@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use eddy_harness::nemesis::{Fault, Partition, PartitionKind, Schedule};
 use eddy_harness::simulation::{for_each_seed, ms, secs};
-use storage::Disks;
+use glomers::Disks;
 
 use crate::cluster::{
     LATENCY, MAX_RECOVERY_TIME, SYNC_TIME, answered_fraction, assert_recovered, cluster, latencies,

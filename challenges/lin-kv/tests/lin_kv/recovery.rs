@@ -5,19 +5,26 @@ use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
-use glomers::{Context, Result};
+use glomers::{Context, Disks, Result};
 use lin_kv::LinKv;
 
 use crate::cluster::{answered_fraction, node_factory, options};
+use raft::StartMode;
 use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
-use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
-    LinKv::new(cx, disk, options())
+fn node(cx: &Context, start_mode: StartMode) -> Result<LinKv> {
+    let start_mode = Some(start_mode);
+    LinKv::new(
+        cx,
+        raft::Options {
+            start_mode,
+            ..options()
+        },
+    )
 }
 
 fn load() -> Load {
@@ -29,7 +36,8 @@ fn cluster_recovers_from_every_outage_in_time() {
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-            node(cx, disks.open(cx.id(), &mut cx.rng()))
+            disks.attach(cx);
+            node(cx, StartMode::Infer)
         })
     };
     assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| load());

@@ -4,12 +4,11 @@
 use std::time::Duration;
 
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms};
-use glomers::Context;
+use glomers::{Context, TestNode};
 use lin_kv::Watched;
 use serde_json::{Value, json};
 
 use test_support::attack::{Traffic, assert_survives};
-use test_support::controlled_node::ControlledNode;
 
 /// The time allowed for recovery after a fault. It leaves room for several split votes before an election succeeds.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
@@ -45,8 +44,8 @@ fn stays_linearizable_and_recovers_under_random_faults() {
 
 /// Makes n1 reject every `append_entries` that the leader has sent so far. Returns the number of entries that the
 /// leader sends in response. Those are lost.
-fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
-    let take_requests = |leader: &mut ControlledNode| -> Vec<Value> {
+fn entries_sent_after_rejections(leader: &mut TestNode) -> usize {
+    let take_requests = |leader: &mut TestNode| -> Vec<Value> {
         std::iter::from_fn(|| leader.next_body())
             .filter(|body| body["type"] == "append_entries")
             .collect()
@@ -71,7 +70,7 @@ fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
 #[test]
 fn backlog_is_resent_once_for_many_rejections_and_again_if_lost() {
     let mut leader =
-        ControlledNode::start("n0", &["n0", "n1"], Watched::new).expect("the node starts");
+        TestNode::in_cluster("n0", &["n0", "n1"], Watched::new).expect("the node starts");
     // Any request ends the node's wait for its cluster.
     leader.send("c0", json!({"type": "ping"}));
     leader.run_for(ms(1000));

@@ -8,9 +8,8 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use glomers::Context;
+use glomers::{Context, Disks};
 use lin_kv::Strategy;
-use storage::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, is_answered, load, node_of, operations, options};
 
@@ -54,8 +53,8 @@ fn run(strategy: Strategy, seed: Seed, latency: Duration, schedule: &str) -> Run
         .latency(Latency::constant(latency))
         .commands(Schedule::parse(schedule, &names).expect("the schedule is valid"))
         .nodes(names.len(), move |cx: &Context| {
-            let disk = disks.open(cx.id(), &mut cx.rng()).into();
-            strategy.node(cx, disk, options())
+            cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
+            strategy.node(cx, options())
         })
         .run(load(names.len()).time_limit(secs(12)))
 }

@@ -6,8 +6,8 @@ use glomers::prelude::*;
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
 use raft::Options;
 
+use glomers::Disks;
 use raft_test_support::disk_loss::DiskLoss;
-use storage::Disks;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub(crate) fn swarm() -> Swarm {
@@ -35,8 +35,14 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
     );
     let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let disk = node_disk_loss.open(cx, &disks);
-        strategy.node(cx, disk.into(), options.clone())
+        let start_mode = Some(node_disk_loss.attach(cx, &disks));
+        strategy.node(
+            cx,
+            raft::Options {
+                start_mode,
+                ..options.clone()
+            },
+        )
     };
     let simulation = disk_loss
         .simulation(config)

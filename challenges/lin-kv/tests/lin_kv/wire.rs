@@ -4,9 +4,8 @@
 //! The expected error codes are 10 (not supported), 12 (malformed request), 20 (key does not exist) and 22
 //! (precondition failed).
 
-use glomers::{Context, Link, Seams, serve};
+use glomers::{Context, Disks, Link, Seams, serve};
 use lin_kv::LinKv;
-use storage::Disks;
 use tokio::task::LocalSet;
 
 use crate::cluster::options;
@@ -22,8 +21,8 @@ fn send_requests(bodies: &[&str]) -> Vec<String> {
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let make_node = |cx: &Context| {
-            let disk = Disks::default().open(cx.id(), &mut cx.rng());
-            LinKv::new(cx, disk, options())
+            cx.set_disk(Disks::default().open(cx.id(), &mut cx.rng()));
+            LinKv::new(cx, options())
         };
         // `Seams` supplies the node with its clock and its random seed.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use raft::StartMode;
+
 /// The default request timeout. It is shorter than the five-second timeout of the workload's clients.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -26,6 +28,8 @@ pub struct Options {
     /// The node compacts its log file when the file grows too large. A file smaller than this many bytes never counts
     /// as too large, but it can still be compacted for another reason, such as evicting idle orders.
     pub log_bytes_min: u64,
+    /// What the node does if its disk is empty. With `None`, that depends on where the disk is.
+    pub start_mode: Option<StartMode>,
 }
 
 impl Default for Options {
@@ -38,6 +42,7 @@ impl Default for Options {
             replace_after: None,
             idle: Duration::from_secs(10),
             log_bytes_min: 1024 * 1024,
+            start_mode: None,
         }
     }
 }

@@ -1,10 +1,9 @@
 //! Receives a node's messages, and starts its background tasks.
 
 use glomers::prelude::*;
-use storage::Disk;
 
 use crate::Options;
-use crate::hardened::archive::Files;
+use crate::hardened::archive::NodeFiles;
 use crate::hardened::consensus::Groups;
 use crate::hardened::message::{Reply, Request};
 use crate::hardened::node::ShopNode;
@@ -29,15 +28,14 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Creates a node. `disk` holds the Raft log, and `files` holds the archived orders.
+    /// Creates a node. If its disk is simulated, `files` holds the archived orders.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk is unreadable or corrupt.
     pub(crate) fn new(
         cx: &Context,
-        disk: Box<dyn Disk>,
-        files: impl Files,
+        files: NodeFiles,
         options: &Options,
         commit: Commit,
     ) -> Result<Self> {
@@ -50,7 +48,7 @@ impl Server {
         } else {
             placement.initial_replicas()
         };
-        let groups = Groups::new(cx, disk, files, placement, options)?;
+        let groups = Groups::new(cx, files, placement, options)?;
         let node = ShopNode::new(cx, groups, contacts, options);
         Ok(Self {
             node,

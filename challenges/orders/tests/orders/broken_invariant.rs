@@ -1,17 +1,15 @@
 //! Tests that a node stops when one of its Raft groups finds a broken invariant.
 
 use eddy_harness::simulation::{ms, secs};
-use glomers::Context;
+use glomers::{Context, TestNode};
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use serde_json::{Value, json};
-use storage::{Disks, StartMode};
-use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::SYNC_TIME;
 
 /// Returns the term of the next packet with the given kind of RPC, and drops the messages before it.
-fn term_of_next(node: &mut ControlledNode, kind: &str) -> Value {
+fn term_of_next(node: &mut TestNode, kind: &str) -> Value {
     for _ in 0..1000 {
         while let Some(body) = node.next_body() {
             let packet = &body["packets"][0][1];
@@ -28,17 +26,14 @@ fn term_of_next(node: &mut ControlledNode, kind: &str) -> Value {
 #[test]
 fn leader_that_learns_of_a_second_leader_stops() {
     let make_node = |cx: &Context| {
-        let disk = Disks::default()
-            .open(cx.id(), &mut cx.rng())
-            .with_start_mode(StartMode::Found);
         let options = Options {
             shards: 1,
             ..Options::default()
         };
         let files = MemoryFiles::new(SYNC_TIME).of(cx.id());
-        Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
+        Strategy::Hardened.node(cx, files, &options)
     };
-    let mut n1 = ControlledNode::start("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
+    let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
     let raft = |term: &Value, rpc: Value| json!({"type": "raft", "packets": [[0, {"term": term, "rpc": rpc}]]});
     n1.send("c1", json!({"type": "stock", "msg_id": 1, "product": "p"}));
     term_of_next(&mut n1, "pre_vote");

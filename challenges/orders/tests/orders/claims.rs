@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
+use glomers::Disks;
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use serde_json::json;
-use storage::{Disks, Storage};
 use test_support::claims::{Challenge, Limits, SYNC_TIME, Step, WriteAndRead, crashes};
 
 fn challenge() -> Challenge {
@@ -15,13 +15,8 @@ fn challenge() -> Challenge {
         let disks = Disks::new(SYNC_TIME);
         let files = MemoryFiles::new(SYNC_TIME);
         Rc::new(move |cx| {
-            let node_files = files.of(cx.id());
-            strategy.node(
-                cx,
-                Storage::from(&disks),
-                |_| node_files,
-                &Options::default(),
-            )
+            disks.attach(cx);
+            strategy.node(cx, files.of(cx.id()), &Options::default())
         })
     });
     Challenge {
@@ -61,8 +56,8 @@ test_support::claim_tests!(
 #[test]
 #[ignore = "slow"]
 fn mutant_that_replies_before_it_writes_is_caught() {
-    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
+    crashes::assert_catches_reply_before_write(&challenge(), |cx| {
         let files = MemoryFiles::default().of(cx.id());
-        Strategy::Hardened.node(cx, storage, |_| files, &Options::default())
+        Strategy::Hardened.node(cx, files, &Options::default())
     });
 }

@@ -7,11 +7,10 @@ use std::time::Duration;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Disks, Result};
 use orders::Options;
 pub(crate) use orders::Strategy;
 use orders::archive::MemoryFiles;
-use storage::Disks;
 
 /// The latency of a message.
 pub(crate) const LATENCY: Duration = ms(10);
@@ -36,9 +35,9 @@ pub(crate) fn node_factory_with_files(
     files: MemoryFiles,
 ) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     move |cx: &Context| {
-        let disk = disks.open(cx.id(), &mut cx.rng());
+        cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
         let node_files = files.of(cx.id());
-        strategy.node(cx, disk.into(), |_| node_files, &options)
+        strategy.node(cx, node_files, &options)
     }
 }
 

@@ -8,8 +8,8 @@ use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
+use glomers::Disks;
 use orders::{Options, Ring};
-use storage::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 

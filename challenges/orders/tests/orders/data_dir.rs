@@ -7,20 +7,19 @@
 //! one. Order `o1` is in the archive.
 
 use glomers::{AnyNode, Context, Result};
-use orders::archive::Directory;
+use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use serde_json::{Value, json};
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
-use storage::Storage;
 
-fn single_shard_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+fn single_shard_node(cx: &Context) -> Result<AnyNode> {
     let options = Options {
         shards: 1,
         ..Options::default()
     };
-    Strategy::Hardened.node(cx, storage, Directory::beside, &options)
+    Strategy::Hardened.node(cx, MemoryFiles::default().of(cx.id()), &options)
 }
 
 fn status_and_stock_requests() -> [Value; 2] {
@@ -84,8 +83,8 @@ fn second_process_exits_if_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_orders"));
 }
 
-fn eight_shard_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, Directory::beside, &Options::default())
+fn eight_shard_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, MemoryFiles::default().of(cx.id()), &Options::default())
 }
 
 fn restock(id: &str, quantity: u64) -> Value {

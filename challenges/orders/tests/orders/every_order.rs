@@ -3,8 +3,8 @@
 use eddy_harness::simulation::explore::{Order as Schedule, Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
+use glomers::Disks;
 use orders::Options;
-use storage::Disks;
 
 use crate::cluster::{Strategy, node_factory};
 

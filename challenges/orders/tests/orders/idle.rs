@@ -4,9 +4,9 @@
 use eddy_harness::nemesis::{Fault, Kill};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use glomers::Disks;
 use orders::Options;
 use orders::archive::MemoryFiles;
-use storage::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, load, node_factory_with_files};
 use crate::on_disk::{ShardSummary, read_log};

@@ -2,16 +2,15 @@
 //! copy arrives after that node has itself become the primary.
 
 use eddy_harness::simulation::ms;
+use glomers::{Disks, TestNode};
 use orders::shop::Shard;
 use orders::{Options, Strategy};
 use serde_json::{Value, json};
-use storage::Disks;
-use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::node_factory;
 
 /// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
-fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -> bool) -> Value {
+fn next_matching_message(node: &mut TestNode, is_wanted: impl Fn(&Value) -> bool) -> Value {
     node.run_for(ms(1));
     std::iter::from_fn(|| node.next_body())
         .find(is_wanted)
@@ -28,7 +27,7 @@ fn reply_to(request: &Value, answer: Value) -> Value {
 #[test]
 fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let make_node = node_factory(Strategy::Bully, Options::default(), Disks::default());
-    let mut n1 = ControlledNode::start("n1", &["n0", "n1"], make_node).expect("the node starts");
+    let mut n1 = TestNode::in_cluster("n1", &["n0", "n1"], make_node).expect("the node starts");
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});
 

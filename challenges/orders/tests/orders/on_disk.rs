@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use eddy_harness::seed::Seed;
+use glomers::Disks;
 use orders::shop::{Command, Shard, ShardId};
 use raft::{Record, Wal};
 use serde::Deserialize;
-use storage::Disks;
 
 /// A summary of what the log holds for one shard: a snapshot and Raft entries.
 #[derive(Debug, Default)]

@@ -4,24 +4,28 @@
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::simulation::{Load, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Disks, Result};
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use tokio::time::sleep;
 
 use crate::cluster::cluster_with_size;
+use raft::StartMode;
 use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
-use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<AnyNode> {
+fn node(cx: &Context, start_mode: StartMode) -> Result<AnyNode> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
     // old orders, so start with an empty set of archive files.
     let files = MemoryFiles::default().of(cx.id());
-    Strategy::Hardened.node(cx, disk.into(), |_| files, &Options::default())
+    let options = Options {
+        start_mode: Some(start_mode),
+        ..Options::default()
+    };
+    Strategy::Hardened.node(cx, files, &options)
 }
 
 fn load() -> Load {
@@ -58,13 +62,13 @@ fn node_with_the_disk_of_another_cluster_stops() {
 fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
     for_seeds(2, |seed| {
         let make_node = |cx: &Context| {
-            let disk = Disks::default().open(cx.id(), &mut cx.rng());
+            cx.set_disk(Disks::default().open(cx.id(), &mut cx.rng()));
             let options = Options {
                 spares: 2,
                 ..Options::default()
             };
             let files = MemoryFiles::default().of(cx.id());
-            Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
+            Strategy::Hardened.node(cx, files, &options)
         };
         let run = Simulation::new(seed)
             .nodes(3, make_node)
@@ -86,13 +90,13 @@ fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
 fn spare_that_the_quorum_needs_recovers_from_disk_loss() {
     for_seeds(1, |seed| {
         let make_node = |cx: &Context| {
-            let disk = Disks::default().open(cx.id(), &mut cx.rng());
+            cx.set_disk(Disks::default().open(cx.id(), &mut cx.rng()));
             let options = Options {
                 spares: 1,
                 ..Options::default()
             };
             let files = MemoryFiles::default().of(cx.id());
-            Strategy::Hardened.node(cx, disk.into(), |_| files, &options)
+            Strategy::Hardened.node(cx, files, &options)
         };
         let run = Simulation::new(seed)
             .nodes(2, make_node)

@@ -1,8 +1,8 @@
 //! Tests how many log entries a node must replay when it restarts.
 
 use eddy_harness::simulation::Simulation;
+use glomers::Disks;
 use orders::Options;
-use storage::Disks;
 
 use crate::cluster::{SYNC_TIME, Strategy, load, node_factory};
 use crate::on_disk::{ShardSummary, read_log};

@@ -4,22 +4,15 @@ use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Simulation, secs};
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Result, TestNode};
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use serde_json::{Value, json};
-use storage::Storage;
-use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::{LATENCY, load};
 
 fn node(cx: &Context) -> Result<AnyNode> {
-    Strategy::Simple.node(
-        cx,
-        Storage::volatile(),
-        |_| MemoryFiles::default().of(""),
-        &Options::default(),
-    )
+    Strategy::Simple.node(cx, MemoryFiles::default().of(""), &Options::default())
 }
 
 fn cluster() -> Simulation {
@@ -39,12 +32,12 @@ fn crash_of_all_nodes_loses_nothing() {
 }
 
 /// A node whose services are played by the test.
-struct ScriptedNode(ControlledNode);
+struct ScriptedNode(TestNode);
 
 impl ScriptedNode {
     /// Starts a node, and sends it a client's request.
     fn with_request(mut request: Value) -> Self {
-        let node = ControlledNode::start("n0", &["n0"], node).expect("it starts");
+        let node = TestNode::start(node);
         request["msg_id"] = 1.into();
         node.send("c1", request);
         Self(node)

@@ -4,14 +4,13 @@
 use eddy_harness::check::{Analysis, Verdict};
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload::{self, OrdersAnalysis};
-use glomers::Context;
+use glomers::{Context, Disks};
 use orders::Options;
 use orders::archive::MemoryFiles;
 use rand::RngExt;
 
 use crate::cluster::{SYNC_TIME, Strategy};
 use raft_test_support::disk_loss::DiskLoss;
-use storage::Disks;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -66,9 +65,12 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
         disk_loss.clone()
     };
     let make_node = move |cx: &Context| {
-        let disk = node_disk_loss.open(cx, &disks);
+        let options = Options {
+            start_mode: Some(node_disk_loss.attach(cx, &disks)),
+            ..options.clone()
+        };
         let node_files = files.of(&node_disk_loss.disk_name(cx));
-        strategy.node(cx, disk.into(), |_| node_files, &options)
+        strategy.node(cx, node_files, &options)
     };
     let simulation = disk_loss
         .simulation(config)

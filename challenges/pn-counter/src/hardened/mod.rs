@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
-use storage::Disk;
 
 /// The sum of the additions that one origin has accepted.
 ///
@@ -77,10 +76,10 @@ pub(crate) struct PnCounter {
 
 impl PnCounter {
     /// Creates a node with the totals on its disk. It replicates its own total once per `round`.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+    pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut totals = BTreeMap::new();
         let restore = |origin, total| _ = totals.insert(origin, total);
-        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        let dissemination = Dissemination::open(cx, "pn-counter", Windows::every(round), restore)?;
         Ok(Self {
             totals: RefCell::new(totals),
             dissemination,
@@ -144,10 +143,6 @@ impl Node for PnCounter {
             }
         };
         cx.show(|| self.displayed_state(cx));
-        if reply.is_some() {
-            // A client must not learn of an addition that a crash could still erase.
-            self.dissemination.sync().await;
-        }
         Ok(reply)
     }
 

@@ -6,8 +6,8 @@ use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 use pn_counter::{ROUND, Strategy};
 
-use storage::Storage;
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
+use test_support::durability::without_disk;
 
 /// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
 /// protocol has no elections to wait for.
@@ -23,7 +23,7 @@ fn run_step(config: &Configuration, step: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            step.node(cx, Storage::volatile(), ROUND)
+            step.node(without_disk(cx), ROUND)
         })
         .run(config.load())
 }

@@ -7,8 +7,7 @@ use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
 use test_support::recovery::Bounds;
 
 pub(crate) fn challenge() -> Challenge {
-    let steps =
-        Step::all_with_disks(|strategy: Strategy, cx, storage| strategy.node(cx, storage, ROUND));
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "add", "delta": number}),

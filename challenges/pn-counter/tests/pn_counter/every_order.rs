@@ -5,7 +5,6 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{ROUND, Strategy};
-use storage::Storage;
 
 #[test]
 #[ignore = "an exhaustive search"]
@@ -28,7 +27,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
         // The nodes gossip at the fixed interval `ROUND`.
-        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), ROUND);
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, ROUND);
         let load = Load::of(workload::PnCounter)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

@@ -20,14 +20,14 @@ use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{ROUND, Strategy};
-use storage::Storage;
 use sums::{NODES, assert_kill_loses_only_recent_adds, assert_reads_are_recent};
+use test_support::durability::without_disk;
 
 /// Creates a five-node cluster with a network latency of 100 ms.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(NODES, |cx: &Context| {
-            Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
+            Strategy::Hardened.node(without_disk(cx), ROUND)
         })
         .latency(Latency::constant(ms(100)))
 }

@@ -2,9 +2,9 @@
 
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
+use glomers::Disks;
 use glomers::prelude::*;
 use pn_counter::Strategy;
-use storage::Disks;
 
 /// Returns a *swarm*, a generator of random test configurations.
 pub(crate) fn swarm() -> Swarm {
@@ -22,8 +22,7 @@ pub(crate) fn run(config: &Configuration) -> Run {
         .simulation()
         .nodes(
             config.nodes,
-            Disks::new(ms(2))
-                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, round)),
+            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, round)),
         )
         .note(format_args!("{round:?}"))
         .run(config.load())

@@ -45,6 +45,13 @@ pub(super) fn has_replacement(founders: &Founders, server: &NodeId) -> bool {
         .any(|key| key.strip_suffix(MARK_SUFFIX) == Some(server))
 }
 
+/// Returns the founders and the replacements.
+pub(super) fn members(founders: &Founders) -> impl Iterator<Item = &str> {
+    founders
+        .keys()
+        .map(|key| key.strip_suffix(MARK_SUFFIX).unwrap_or(key))
+}
+
 /// Returns the number of founders, which excludes the marks.
 pub(super) fn founder_count(founders: &Founders) -> usize {
     without_marks(founders).count()

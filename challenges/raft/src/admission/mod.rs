@@ -22,6 +22,7 @@ mod diagnosis;
 mod note;
 mod participant;
 mod roll_call;
+mod start_mode;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -29,11 +30,11 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use glomers::NodeId;
-use storage::StartMode;
 
 pub use self::note::{Note, Report};
 pub use self::participant::{Participant, Purpose};
 use self::roll_call::RollCall;
+pub use self::start_mode::StartMode;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::Voters;
 

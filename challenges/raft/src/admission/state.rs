@@ -8,7 +8,7 @@ use std::fmt;
 use glomers::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::Purpose;
+use super::{Purpose, cluster_id};
 use crate::message::{Index, Term};
 
 /// A random number that distinguishes a server's disk from its earlier disks.
@@ -61,6 +61,14 @@ pub enum Status {
 }
 
 impl AdmissionState {
+    /// Returns the servers that the cluster's ID names.
+    pub(crate) fn known_members(&self) -> Vec<&str> {
+        match &self.status {
+            Status::Member { founders, .. } => cluster_id::members(founders).collect(),
+            Status::New | Status::Recovering => Vec::new(),
+        }
+    }
+
     /// Returns the restrictions on the server's votes, or `None` if the server has not been admitted.
     pub fn floor(&self) -> Option<Floor> {
         match self.status {

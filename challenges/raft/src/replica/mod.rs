@@ -22,7 +22,6 @@ use glomers::{Context, Error, NodeId, Result};
 use rand::RngExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use storage::Disk;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -30,13 +29,14 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use self::clients::{Attempt, PendingCommands, PendingReads, ProcessId};
 use self::leader_watch::LeaderWatch;
 use self::replicated::ReplicatedState;
-use crate::admission::{Admission, Outbound};
+use crate::admission::{Admission, Outbound, StartMode};
 use crate::envelope::Envelope;
 use crate::message::{Packet, Snapshot};
 use crate::persistent::Record;
+use crate::recovery::{Recovered, recover};
 use crate::server::{Config, Output, Raft};
 use crate::session::Stamped;
-use crate::wal::{Recovered, Wal};
+use crate::wal::Wal;
 
 /// The maximum number of pending client requests, counting both commands and queued reads. Further requests fail with
 /// the error "temporarily unavailable".
@@ -83,6 +83,8 @@ pub struct Options {
     pub retry_interval: Duration,
     /// The size, in bytes, that the log on disk must reach before the replica takes a snapshot.
     pub log_bytes_min: u64,
+    /// What the node does if its disk is empty. With `None`, that depends on where the disk is.
+    pub start_mode: Option<StartMode>,
 }
 
 impl Options {
@@ -93,6 +95,7 @@ impl Options {
             request_timeout,
             retry_interval: Duration::from_millis(400),
             log_bytes_min: 1024 * 1024,
+            start_mode: None,
         }
     }
 }
@@ -127,19 +130,13 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
-        let disk = disk.into();
-        let start_mode = disk.start_mode();
-        let recovered = Wal::recover(disk, options.log_bytes_min)?;
+    /// Returns the errors of [`recover`].
+    pub fn new(cx: &Context, options: Options) -> Result<Self> {
         let Recovered {
             wal,
             persistent,
-            warning,
-        } = recovered;
-        if let Some(warning) = warning {
-            cx.log(&warning);
-        }
+            default_start_mode,
+        } = recover(cx, options.log_bytes_min)?;
         let id = NodeId::from(cx.id());
         let seed = cx.rng().random();
         let raft = Raft::new(
@@ -152,7 +149,7 @@ impl<M: StateMachine> Replica<M> {
         // Several Raft groups can share a write-ahead log. A replica has only one group, whose number is 0.
         let admission = raft
             .admission(wal.admission_state(0).cloned(), seed)
-            .with_start_mode(start_mode);
+            .with_start_mode(options.start_mode.unwrap_or(default_start_mode));
         let process_id = ProcessId::from_seed(seed);
         let state = State {
             raft,

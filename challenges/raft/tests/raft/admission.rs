@@ -9,8 +9,7 @@
 
 use std::time::Duration;
 
-use raft::{Config, Note, Participant, Rpc};
-use storage::StartMode;
+use raft::{Config, Note, Participant, Rpc, StartMode};
 
 use crate::cluster::{Cluster, TimedCluster};
 

@@ -1,7 +1,6 @@
 //! Tests that servers of different clusters exchange nothing. `admission.rs` explains the notation.
 
-use raft::{Config, Status};
-use storage::StartMode;
+use raft::{Config, StartMode, Status};
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
 use crate::cluster::{Cluster, TimedCluster};

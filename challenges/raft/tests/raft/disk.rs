@@ -4,12 +4,12 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers::Error;
-use raft::{Command, Entry, Index, LOG_FORMAT, Record, Recovered, Snapshot, Term, Wal};
+use glomers::disk::{Disk, FileDisk};
+use glomers::{Disks, Error};
+use raft::{Command, Entry, Index, LOG_FORMAT, Persistent, Record, Snapshot, Term, Wal};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
-use storage::{Disk, Disks, FileDisk};
 use test_support::seeds::{has_default_seeds, seeds};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -39,8 +39,21 @@ fn vote(current_term: Term) -> Record<Op> {
     }
 }
 
-fn recover(disk: impl Disk) -> Result<Recovered<Op>, Error> {
-    Wal::recover(Box::new(disk), 1024)
+struct Recovered {
+    wal: Wal,
+    persistent: Persistent<Op>,
+    warning: Option<String>,
+}
+
+fn recover(disk: impl Disk) -> Result<Recovered, Error> {
+    let mut persistent = Persistent::default();
+    let log = Wal::scan(Box::new(disk), |record| persistent.replay(record))?;
+    let (wal, warning) = log.open(1024)?;
+    Ok(Recovered {
+        wal,
+        persistent,
+        warning,
+    })
 }
 
 pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
@@ -62,7 +75,7 @@ fn write_log(disks: &Disks) {
     }
 }
 
-fn reopen(disks: &Disks) -> Result<Recovered<Op>, Error> {
+fn reopen(disks: &Disks) -> Result<Recovered, Error> {
     recover(disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0)))
 }
 
@@ -146,7 +159,7 @@ fn corruption_before_the_last_frame_is_rejected() {
 fn frame_from_another_program_is_rejected() {
     let disks = Disks::default();
     let mut rng = ChaCha8Rng::seed_from_u64(0);
-    let mut wal = Wal::recover::<ForeignCommand>(Box::new(disks.open("n1", &mut rng)), 1024)
+    let mut wal = recover(disks.open("n1", &mut rng))
         .expect("an empty disk")
         .wal;
     let record = Record::Entry(Entry {
@@ -162,12 +175,6 @@ fn frame_from_another_program_is_rejected() {
 
 #[derive(Clone, Serialize, Deserialize)]
 struct ForeignCommand(String);
-
-impl Command for ForeignCommand {
-    fn size_bytes(&self) -> usize {
-        0
-    }
-}
 
 /// If the power fails between a write and its sync, the disk keeps the synced bytes and a prefix of the unsynced bytes.
 #[test]

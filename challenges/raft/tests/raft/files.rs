@@ -9,8 +9,8 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use glomers::Error;
+use glomers::disk::FileDisk;
 use raft::{LOG_FORMAT, Wal};
-use storage::FileDisk;
 use tempfile::TempDir;
 
 use crate::disk::block_on;

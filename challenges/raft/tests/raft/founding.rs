@@ -1,7 +1,6 @@
 //! Scripted tests of how a cluster is founded. `admission.rs` explains the notation.
 
-use raft::{Config, Rpc};
-use storage::StartMode;
+use raft::{Config, Rpc, StartMode};
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
 use crate::cluster::{Cluster, TimedCluster};

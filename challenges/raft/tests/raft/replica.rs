@@ -7,14 +7,13 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
-use glomers::{Context, Link, Seams, serve};
+use glomers::{Context, Disks, Link, Seams, TestNode, serve};
 use raft::{Options, Replica};
 use serde_json::{Value, json};
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
-use storage::{Disk, DiskWriteFuture, Disks, MemoryDisk, StartMode};
-use test_support::controlled_node::ControlledNode;
+use glomers::disk::{Disk, DiskWriteFuture, Lifetime, MemoryDisk};
 
 use crate::live::node::ListNode;
 
@@ -32,6 +31,10 @@ struct FailingDisk {
 impl Disk for FailingDisk {
     fn name(&self) -> String {
         self.disk.name()
+    }
+
+    fn lifetime(&self) -> Lifetime {
+        self.disk.lifetime()
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {
@@ -83,12 +86,12 @@ fn disk_failure_terminates_the_node_with_an_error() {
         let syncs_left = Rc::new(Cell::new(10));
         let disk_syncs_left = Rc::clone(&syncs_left);
         let make_node = move |cx: &Context| {
-            let disk = FailingDisk {
+            cx.set_disk(FailingDisk {
                 disk: Disks::default().open(cx.id(), &mut cx.rng()),
                 syncs_left: disk_syncs_left,
-            };
+            });
             let options = Options::with_request_timeout(Duration::from_millis(900));
-            Replica::new(cx, disk, options).map(ListNode)
+            Replica::new(cx, options).map(ListNode)
         };
         // `Seams` supplies the node's clock and random seed. The seed here is 1.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
@@ -139,14 +142,14 @@ fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
     let disks = Disks::default();
     let node_disks = disks.clone();
     let make_node = move |cx: &Context| {
-        let disk = FailingDisk {
+        cx.set_disk(FailingDisk {
             disk: node_disks.open(cx.id(), &mut cx.rng()),
             syncs_left: Rc::new(Cell::new(u32::MAX)),
-        };
+        });
         let options = Options::with_request_timeout(Duration::from_secs(60));
-        Replica::new(cx, disk, options).map(ListNode)
+        Replica::new(cx, options).map(ListNode)
     };
-    let mut node = ControlledNode::start("n1", &["n1"], make_node).expect("the node starts");
+    let mut node = TestNode::in_cluster("n1", &["n1"], make_node).expect("the node starts");
     node.run_for(Duration::from_secs(2 * 3600));
 
     disks.set_sync_time(Duration::from_secs(5));
@@ -157,7 +160,7 @@ fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
 }
 
 /// Returns the next message that contains the given kind of RPC, and drops the messages before it.
-fn next_rpc(node: &mut ControlledNode, kind: &str) -> Value {
+fn next_rpc(node: &mut TestNode, kind: &str) -> Value {
     for _ in 0..1000 {
         let mut bodies = std::iter::from_fn(|| node.next_body());
         if let Some(body) = bodies.find(|body| body["rpc"].get(kind).is_some()) {
@@ -172,13 +175,10 @@ fn next_rpc(node: &mut ControlledNode, kind: &str) -> Value {
 #[test]
 fn leader_that_learns_of_a_second_leader_stops() {
     let make_node = |cx: &Context| {
-        let disk = Disks::default()
-            .open(cx.id(), &mut cx.rng())
-            .with_start_mode(StartMode::Found);
         let options = Options::with_request_timeout(Duration::from_secs(60));
-        Replica::new(cx, disk, options).map(ListNode)
+        Replica::new(cx, options).map(ListNode)
     };
-    let mut n1 = ControlledNode::start("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
+    let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
     let raft = |term: &Value, rpc: Value| json!({"type": "raft", "term": term, "rpc": rpc});
     n1.send("c1", json!({"type": "append", "msg_id": 1, "element": 5}));
     next_rpc(&mut n1, "pre_vote");

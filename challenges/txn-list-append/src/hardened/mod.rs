@@ -7,7 +7,6 @@ mod lists;
 
 use glomers::prelude::*;
 use raft::{Message, Options, Replica};
-use storage::Disk;
 
 use crate::hardened::lists::{Lists, Transaction};
 
@@ -47,8 +46,8 @@ impl RaftNode {
     /// # Errors
     ///
     /// Returns an error if the disk is unreadable or corrupt.
-    pub fn new(cx: &Context, disk: impl Into<Box<dyn Disk>>, options: Options) -> Result<Self> {
-        Ok(Self(Replica::new(cx, disk, options)?))
+    pub fn new(cx: &Context, options: Options) -> Result<Self> {
+        Ok(Self(Replica::new(cx, options)?))
     }
 }
 

@@ -9,9 +9,9 @@ use test_support::recovery::Bounds;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 fn challenge() -> Challenge {
-    let steps = Step::all_with_disks(|strategy: Strategy, cx, storage| {
+    let steps = Step::all(|strategy: Strategy, cx| {
         let options = raft::Options::with_request_timeout(REQUEST_TIMEOUT);
-        strategy.node(cx, storage, options)
+        strategy.node(cx, options)
     });
     Challenge {
         simple_limits: Some(|nodes| Limits {
@@ -67,11 +67,7 @@ fn transaction_that_reads_one_list_too_often_is_refused() {
 #[test]
 #[ignore = "slow"]
 fn mutant_that_replies_before_it_writes_is_caught() {
-    crashes::assert_catches_reply_before_write(&challenge(), |cx, storage| {
-        Strategy::Hardened.node(
-            cx,
-            storage,
-            raft::Options::with_request_timeout(REQUEST_TIMEOUT),
-        )
+    crashes::assert_catches_reply_before_write(&challenge(), |cx| {
+        Strategy::Hardened.node(cx, raft::Options::with_request_timeout(REQUEST_TIMEOUT))
     });
 }

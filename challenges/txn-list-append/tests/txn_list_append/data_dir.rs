@@ -5,13 +5,14 @@ use raft::Options;
 use serde_json::json;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{
+    DataDir, assert_other_list_of_nodes_is_refused, assert_second_process_exits,
+};
 use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
-use storage::Storage;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
+fn make_node(cx: &Context) -> Result<AnyNode> {
     let options = Options::with_request_timeout(REQUEST_TIMEOUT);
-    Strategy::Hardened.node(cx, storage, options)
+    Strategy::Hardened.node(cx, options)
 }
 
 /// The test starts from a directory that an earlier release wrote. The Raft log in that directory contains a
@@ -36,4 +37,9 @@ fn second_process_exits_if_the_directory_is_locked() {
 #[test]
 fn new_node_waits_for_the_others_only_with_data_dir() {
     assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_txn-list-append"));
+}
+
+#[test]
+fn log_of_another_list_of_nodes_is_refused() {
+    assert_other_list_of_nodes_is_refused(make_node);
 }

@@ -23,9 +23,8 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Disks};
 use raft::Options;
-use storage::{Disks, Storage};
 use txn_list_append::{REQUEST_TIMEOUT, RaftNode, Strategy};
 
 /// The length of the fault-free period at the end of a run.
@@ -42,18 +41,14 @@ fn raft_node_factory(
 ) -> impl Fn(&Context) -> glomers::Result<RaftNode> + Clone + use<> {
     let disks = disks.clone();
     move |cx: &Context| {
-        let disk = disks.open(cx.id(), &mut cx.rng());
-        RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+        cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
+        RaftNode::new(cx, Options::with_request_timeout(REQUEST_TIMEOUT))
     }
 }
 
 /// Creates a node of the root-pointer solution.
 fn root_pointer_node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Simple.node(
-        cx,
-        Storage::volatile(),
-        Options::with_request_timeout(REQUEST_TIMEOUT),
-    )
+    Strategy::Simple.node(cx, Options::with_request_timeout(REQUEST_TIMEOUT))
 }
 
 /// Returns a load of 100 transactions per second. The history is checked for strict serializability, which is the

@@ -3,19 +3,22 @@
 
 use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
-use glomers::{Context, Result};
-use raft::Options;
+use glomers::{Context, Disks, Result};
+use raft::{Options, StartMode};
 use txn_list_append::{REQUEST_TIMEOUT, RaftNode};
 
 use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
-use storage::{Disks, MemoryDisk};
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
-    RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+fn make_node(cx: &Context, start_mode: StartMode) -> Result<RaftNode> {
+    let options = Options {
+        start_mode: Some(start_mode),
+        ..Options::with_request_timeout(REQUEST_TIMEOUT)
+    };
+    RaftNode::new(cx, options)
 }
 
 fn make_load() -> Load {
@@ -27,7 +30,8 @@ fn cluster_recovers_from_every_outage_in_time() {
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-            make_node(cx, disks.open(cx.id(), &mut cx.rng()))
+            disks.attach(cx);
+            make_node(cx, StartMode::Infer)
         })
     };
     assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| make_load());

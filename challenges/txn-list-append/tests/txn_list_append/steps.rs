@@ -4,9 +4,8 @@ use eddy_harness::check::Verdict;
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
-use glomers::Context;
+use glomers::{Context, Disks};
 use raft::Options;
-use storage::Disks;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use crate::load;
@@ -17,8 +16,8 @@ fn run(strategy: Strategy, seed: Seed) -> Run {
     Simulation::new(seed)
         .latency(Latency::constant(ms(10)))
         .nodes(3, move |cx: &Context| {
-            let disk = disks.open(cx.id(), &mut cx.rng()).into();
-            strategy.node(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+            cx.set_disk(disks.open(cx.id(), &mut cx.rng()));
+            strategy.node(cx, Options::with_request_timeout(REQUEST_TIMEOUT))
         })
         .run(load().rate(50.0).concurrency(10).time_limit(secs(6)))
 }

@@ -7,8 +7,8 @@ use glomers::prelude::*;
 use raft::Options;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
+use glomers::Disks;
 use raft_test_support::disk_loss::DiskLoss;
-use storage::Disks;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub(crate) fn swarm() -> Swarm {
@@ -27,12 +27,11 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
     let disks = Disks::new(sync_time);
     let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let disk = node_disk_loss.open(cx, &disks);
-        strategy.node(
-            cx,
-            disk.into(),
-            Options::with_request_timeout(REQUEST_TIMEOUT),
-        )
+        let options = Options {
+            start_mode: Some(node_disk_loss.attach(cx, &disks)),
+            ..Options::with_request_timeout(REQUEST_TIMEOUT)
+        };
+        strategy.node(cx, options)
     };
     disk_loss
         .simulation(config)

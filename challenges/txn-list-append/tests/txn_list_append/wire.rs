@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use glomers::{Context, Link, Seams, serve};
+use glomers::{Context, Disks, Link, Seams, serve};
 use raft::Options;
-use storage::Disks;
 use tokio::task::LocalSet;
 use txn_list_append::RaftNode;
 
@@ -18,9 +17,9 @@ fn send_transactions(txns: &[&str]) -> Vec<String> {
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let make_node = |cx: &Context| {
-            let disk = Disks::default().open(cx.id(), &mut cx.rng());
+            cx.set_disk(Disks::default().open(cx.id(), &mut cx.rng()));
             let options = Options::with_request_timeout(Duration::from_secs(4));
-            RaftNode::new(cx, disk, options)
+            RaftNode::new(cx, options)
         };
         // `Seams::simulated` gives the node a simulated clock and a fixed random seed.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));

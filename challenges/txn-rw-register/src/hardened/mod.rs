@@ -24,7 +24,6 @@ use std::cell::RefCell;
 
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
-use storage::Disk;
 
 use crate::hardened::micro_op::{MicroOp, execute, write_set};
 use crate::hardened::store::{Key, Store, Write};
@@ -98,11 +97,12 @@ pub(crate) struct Registers {
 
 impl Registers {
     /// Creates a node with the write sets on its disk. It replicates new ones once per `round`.
-    pub(crate) fn open(cx: &Context, disk: Box<dyn Disk>, round: Duration) -> Result<Self> {
+    pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut store = Store::default();
         let clock = Clock::default();
         let restore = |origin, write_set: WriteSet| write_set.apply(origin, &mut store, &clock);
-        let dissemination = Dissemination::open(cx, disk, Windows::every(round), restore)?;
+        let dissemination =
+            Dissemination::open(cx, "txn-rw-register", Windows::every(round), restore)?;
         Ok(Self {
             store: RefCell::new(store),
             clock,
@@ -152,10 +152,6 @@ impl Node for Registers {
             }
         };
         self.store.borrow().report_state(cx);
-        if reply.is_some() {
-            // A client must not learn of a write that a crash could still erase.
-            self.dissemination.sync().await;
-        }
         Ok(reply)
     }
 

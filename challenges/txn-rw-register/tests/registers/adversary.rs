@@ -9,8 +9,8 @@ use txn_rw_register::{ROUND, Strategy};
 use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
-use storage::Storage;
 use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives};
+use test_support::durability::without_disk;
 
 /// Returns a swarm (a set of runs with randomly generated clusters and faults). Short runs are sufficient, because the
 /// nodes have no elections to wait for. Kills are excluded, because nodes do not persist their state.
@@ -26,7 +26,7 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), ROUND)
+            strategy.node(without_disk(cx), ROUND)
         })
         .run(config.load_like(txn_load("read-committed")))
 }

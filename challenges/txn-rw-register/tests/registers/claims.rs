@@ -7,8 +7,7 @@ use test_support::recovery::Bounds;
 use txn_rw_register::{ROUND, Strategy};
 
 pub(crate) fn challenge() -> Challenge {
-    let steps =
-        Step::all_with_disks(|strategy: Strategy, cx, storage| strategy.node(cx, storage, ROUND));
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, ROUND));
     Challenge {
         options: &[("consistency-models", "monotonic-atomic-view")],
         grows_in_a_partition: true,

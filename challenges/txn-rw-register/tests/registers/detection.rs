@@ -6,7 +6,6 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, WarningKind, for_each_seed, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::{final_state, find_fractured_reads, find_write_cycle};
@@ -29,9 +28,7 @@ fn partially_visible_transactions_are_detected() {
             .client(0, (1..=50).map(writing_txn))
             .client(1, ["txn [[:r 0 nil] [:r 1 nil]]"; 50]);
         let run = Simulation::new(seed)
-            .nodes(2, |cx: &Context| {
-                Strategy::Writes.node(cx, Storage::volatile(), ROUND)
-            })
+            .nodes(2, |cx: &Context| Strategy::Writes.node(cx, ROUND))
             .latency(Latency::exponential(ms(50)))
             .run(load);
         run.assert_valid();

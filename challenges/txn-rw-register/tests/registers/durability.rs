@@ -2,14 +2,13 @@
 
 use glomers::{AnyNode, Context, Result};
 use serde_json::json;
-use storage::Storage;
 use test_support::durability::{MAX_WRITES, Subject, count_from_zero};
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::claims::challenge;
 
-fn make_node(cx: &Context, storage: Storage) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, storage, ROUND)
+fn make_node(cx: &Context) -> Result<AnyNode> {
+    Strategy::Hardened.node(cx, ROUND)
 }
 
 fn subject() -> Subject {

@@ -5,7 +5,6 @@ use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 use txn_rw_register::Strategy;
 
 #[test]
@@ -29,7 +28,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 fn search(scope: &Scope) {
     let exploration = explore(scope, |schedule| {
         // The nodes replicate their writes every 100 ms.
-        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Storage::volatile(), ms(100));
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, ms(100));
         let load = Load::of(workload::TxnRwRegister)
             .consistency_model("monotonic-atomic-view")
             .client(0, ["txn [[:w 0 1] [:w 1 1]]", "txn [[:w 1 2] [:w 0 2]]"])

@@ -8,7 +8,7 @@ use eddy_harness::generator::Invocation;
 use eddy_harness::simulation::{Load, Run};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
+use test_support::durability::without_disk;
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
@@ -29,7 +29,7 @@ pub(crate) fn txn_load(model: &str) -> Load {
 
 /// Returns a node that runs this crate's hardened solution with default options.
 pub(crate) fn node(cx: &Context) -> glomers::Result<glomers::AnyNode> {
-    Strategy::Hardened.node(cx, Storage::volatile(), ROUND)
+    Strategy::Hardened.node(without_disk(cx), ROUND)
 }
 
 /// Runs the workload's checker on the history of `run`, using the consistency model named `model`.

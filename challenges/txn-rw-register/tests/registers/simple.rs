@@ -7,7 +7,6 @@ use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::{AnyNode, Context};
-use storage::Storage;
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::find_lost_writes;
@@ -17,7 +16,7 @@ use crate::load::{
 };
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Simple.node(cx, Storage::volatile(), ROUND)
+    Strategy::Simple.node(cx, ROUND)
 }
 
 /// Strict serializability implies that a transaction reads its own writes, so this test covers that property too.

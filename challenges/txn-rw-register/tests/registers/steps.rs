@@ -5,7 +5,6 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
-use storage::Storage;
 use txn_rw_register::{ROUND, Strategy};
 
 use crate::checks::{final_state, find_fractured_reads, find_lost_writes};
@@ -19,9 +18,7 @@ use crate::transaction::Transactions;
 fn run(seed: Seed, node_count: usize, step: Strategy) -> Run {
     let load = txn_load("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
-        .nodes(node_count, move |cx: &Context| {
-            step.node(cx, Storage::volatile(), ROUND)
-        })
+        .nodes(node_count, move |cx: &Context| step.node(cx, ROUND))
         .latency(Latency::exponential(ms(50)))
         .run(load.rate(200.0).concurrency(6).time_limit(secs(6)));
     run.assert_valid();
@@ -100,9 +97,7 @@ fn batching_makes_reads_stale_for_up_to_a_round() {
         let run = |step: Strategy| {
             let load = Load::of(workload::TxnRwRegister).consistency_model("read-committed");
             Simulation::new(seed)
-                .nodes(2, move |cx: &Context| {
-                    step.node(cx, Storage::volatile(), ROUND)
-                })
+                .nodes(2, move |cx: &Context| step.node(cx, ROUND))
                 .run(load.rate(1000.0).concurrency(4).time_limit(secs(2)))
         };
         assert_eq!(run(Strategy::Clocks).connected_latency(1.0), ms(0));

@@ -2,8 +2,8 @@
 
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms};
 use eddy_harness::workload;
+use glomers::Disks;
 use glomers::prelude::*;
-use storage::Disks;
 use txn_rw_register::Strategy;
 
 use crate::load::{assert_no_partial_transactions, txn_load};
@@ -21,8 +21,7 @@ pub(crate) fn run(config: &Configuration) -> Run {
         .simulation()
         .nodes(
             config.nodes,
-            Disks::new(ms(2))
-                .give_to(move |cx, storage| Strategy::Hardened.node(cx, storage, round_interval)),
+            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, round_interval)),
         )
         .note(format_args!("rounds of {round_interval:?}"))
         // `load_like` copies the generated client count, rate and time limit into the transaction workload.

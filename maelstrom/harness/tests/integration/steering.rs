@@ -12,7 +12,6 @@ use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
 use glomers::prelude::*;
 use serde_json::json;
-use storage::Storage;
 
 /// A node that stores values and sends each value once to every other node. It also answers `ping`, which is not part
 /// of any workload.
@@ -316,7 +315,7 @@ fn final_polls_include_manually_sent_keys() {
     let schedule = Schedule::parse(&sends.join("\n"), &["n0".to_owned()]).unwrap();
     let run = Simulation::new(3)
         .nodes(1, |cx: &Context| {
-            kafka::Strategy::Leader.node(cx, Storage::volatile(), kafka::Settings::default())
+            kafka::Strategy::Leader.node(cx, kafka::Settings::default())
         })
         .commands(schedule)
         .run(Load::of(workload::Kafka).rate(50.0).time_limit(secs(3)));

@@ -16,7 +16,6 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use serde_json::json;
-use storage::Storage;
 use tokio::time::sleep;
 
 use crate::fault_profile::FaultProfile;
@@ -228,7 +227,7 @@ fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(5, |cx: &Context| {
-            Strategy::Flood.node(cx, Storage::volatile(), Windows::balanced())
+            Strategy::Flood.node(cx, Windows::balanced())
         }),
     )
 }

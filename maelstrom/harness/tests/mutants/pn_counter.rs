@@ -19,7 +19,6 @@ use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use serde_json::json;
-use storage::Storage;
 use tokio::time::sleep;
 
 use crate::fault_profile::FaultProfile;
@@ -179,9 +178,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 fn run_naive_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(3, |cx: &Context| {
-            Strategy::Changes.node(cx, Storage::volatile(), ROUND)
-        }),
+        Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx, ROUND)),
     )
 }
 

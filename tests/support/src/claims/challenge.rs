@@ -8,9 +8,8 @@ use clap::ValueEnum;
 use eddy_harness::generator::Access;
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload::{AnyWorkload, RequestSpec, Settings, Source, Workload};
-use glomers::{AnyNode, Context, IntoNode, Result};
+use glomers::{AnyNode, Context, Disks, IntoNode, Result};
 use serde_json::Value;
-use storage::{Disks, Storage};
 
 use super::{Limits, RATE};
 
@@ -151,7 +150,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Creates a step whose nodes lose all state when they restart.
+    /// Creates a step whose nodes are created by `make_node`.
     pub fn new<N: IntoNode + 'static>(name: &str, make_node: fn(&Context) -> N) -> Self {
         Self {
             name: name.to_owned(),
@@ -159,21 +158,12 @@ impl Step {
         }
     }
 
-    /// Creates such a step for each value of `--strategy`.
+    /// Creates a step for each value of `--strategy`. The nodes' disks take [`SYNC_TIME`] for a sync.
     pub fn all<S: ValueEnum + Copy + Sync + 'static, N: IntoNode + 'static>(
         make_node: fn(S, &Context) -> N,
     ) -> Vec<Self> {
-        Self::all_with(move |strategy| Rc::new(move |cx| any_node(make_node(strategy, cx))))
-    }
-
-    /// Creates a step for each value of `--strategy`. Each node has a disk that survives restarts.
-    pub fn all_with_disks<S: ValueEnum + Copy + Sync + 'static>(
-        make_node: fn(S, &Context, Storage) -> Result<AnyNode>,
-    ) -> Vec<Self> {
         Self::all_with(move |strategy| {
-            Rc::new(
-                Disks::new(SYNC_TIME).give_to(move |cx, storage| make_node(strategy, cx, storage)),
-            )
+            Rc::new(Disks::new(SYNC_TIME).give_to(move |cx| any_node(make_node(strategy, cx))))
         })
     }
 

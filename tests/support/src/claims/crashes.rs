@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms};
-use glomers::{AnyNode, Context, Result};
-use storage::{Disks, Storage};
+use glomers::{AnyNode, Context, Disks, Result};
 
 use super::challenge::with_options;
 use super::late_disk::LateDisk;
@@ -143,7 +142,7 @@ pub fn one_more_crash_breaks_every_solution(challenge: &Challenge) {
 /// Asserts that a solution with a disk survives the crash of all nodes if its syncs are so slow that crashes tear them.
 pub fn assert_survives_torn_writes(
     challenge: &Challenge,
-    make_node: fn(&Context, Storage) -> Result<AnyNode>,
+    make_node: fn(&Context) -> Result<AnyNode>,
 ) {
     let torn_count = AtomicU64::new(0);
     search(challenge, NODES, NODES).assert_survives(2 * SEEDS, |config| {
@@ -158,12 +157,13 @@ pub fn assert_survives_torn_writes(
 /// Asserts that the search catches a mutant of a solution that replies before it writes to its disk.
 pub fn assert_catches_reply_before_write(
     challenge: &Challenge,
-    make_node: fn(&Context, Storage) -> Result<AnyNode>,
+    make_node: fn(&Context) -> Result<AnyNode>,
 ) {
     let failing_seed = failing_seed(&search(challenge, NODES, NODES), |config| {
         let disks = Disks::default();
         simulate_nodes(challenge, config, move |cx| {
-            make_node(cx, LateDisk::new(disks.for_node(cx)).into())
+            cx.set_disk(LateDisk::new(disks.for_node(cx)));
+            make_node(cx)
         })
     });
     eprintln!(

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
-use storage::{Disk, DiskWriteFuture, MemoryDisk, StartMode};
+use glomers::disk::{Disk, DiskWriteFuture, Lifetime, MemoryDisk};
 use tokio::time::Instant;
 
 /// A write is carried out with the first sync that is at least this much later.
@@ -30,8 +30,8 @@ impl Disk for LateDisk {
         self.disk.name()
     }
 
-    fn start_mode(&self) -> StartMode {
-        self.disk.start_mode()
+    fn lifetime(&self) -> Lifetime {
+        self.disk.lifetime()
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {

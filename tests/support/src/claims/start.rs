@@ -3,7 +3,7 @@
 use eddy_harness::simulation::ms;
 
 use super::Challenge;
-use crate::controlled_node::ControlledNode;
+use glomers::TestNode;
 
 /// Asserts that a node sends no message for five seconds, unless it receives one.
 pub fn no_step_sends_a_message_before_maelstrom_is_ready(challenge: &Challenge) {
@@ -11,7 +11,7 @@ pub fn no_step_sends_a_message_before_maelstrom_is_ready(challenge: &Challenge) 
     for step in &challenge.steps {
         for id in nodes {
             let mut node =
-                ControlledNode::start(id, &nodes, step.node_factory()).expect("the node starts");
+                TestNode::in_cluster(id, &nodes, step.node_factory()).expect("the node starts");
             node.run_for(ms(4990));
             assert_eq!(node.next_line(), None, "{} {}", challenge.name, step.name);
         }

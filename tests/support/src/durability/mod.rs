@@ -10,13 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use eddy_harness::simulation::ms;
-use glomers::{AnyNode, Context, Result};
+use glomers::{AnyNode, Context, Disks, Result, TestNode};
 use serde_json::{Value, json};
-use storage::{Disks, Storage};
 use tempfile::TempDir;
 
-pub use self::process::{LinKv, Process};
-use crate::controlled_node::ControlledNode;
+pub use self::process::{LinKv, Process, replies_to_pipe};
 
 /// No test makes more writes, so that one read can return them all.
 pub const MAX_WRITES: usize = 900;
@@ -25,7 +23,7 @@ pub const MAX_WRITES: usize = 900;
 pub struct Subject {
     /// The path of the binary. Its log has the same name.
     pub program: &'static str,
-    pub make_node: fn(&Context, Storage) -> Result<AnyNode>,
+    pub make_node: fn(&Context) -> Result<AnyNode>,
     /// Returns the request for the write with a given number.
     pub write: fn(usize) -> Value,
     pub read: Value,
@@ -42,6 +40,7 @@ macro_rules! durability_tests {
             no_reply_precedes_the_sync,
             killed_process_keeps_every_acknowledged_write,
             process_without_a_directory_tells_a_restart_from_a_new_test,
+            pipe_is_answered_and_leaves_nothing,
             full_disk_stops_the_process_and_loses_nothing,
             damaged_log_is_refused_and_left_untouched,
             directory_of_the_first_format_opens
@@ -69,6 +68,12 @@ macro_rules! durability_tests {
     };
 }
 
+/// Gives a starting node a new disk, as if every crash destroyed the old one.
+pub fn without_disk(cx: &Context) -> &Context {
+    Disks::default().attach(cx);
+    cx
+}
+
 /// Returns how many numbers from 0 onward are all among `values`.
 pub fn count_from_zero<'a>(values: impl IntoIterator<Item = &'a Value>) -> usize {
     let values = Vec::from_iter(values);
@@ -81,7 +86,7 @@ impl Subject {
     pub fn no_reply_precedes_the_sync(&self) {
         let sync_time = ms(100);
         let make_node = Disks::new(sync_time).give_to(self.make_node);
-        let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the disk is new");
+        let mut node = TestNode::start(make_node);
         node.run_for(2 * sync_time);
         for mut request in [(self.write)(0), self.read.clone()] {
             request["msg_id"] = json!(1);
@@ -131,6 +136,20 @@ impl Subject {
         let dirs = Vec::from_iter(entries(temp.path()));
         assert_eq!(dirs.len(), 2, "{dirs:?}");
         dirs.iter().for_each(|dir| assert_private(dir));
+    }
+
+    pub fn pipe_is_answered_and_leaves_nothing(&self) {
+        let temp = temp_dir();
+        let mut command = Command::new(self.program);
+        command
+            .env("TMPDIR", temp.path())
+            .env_remove("EDDY_DATA_DIR");
+        let requests = [(self.write)(0), (self.write)(1), self.read.clone()];
+        let replies = replies_to_pipe(command, &requests);
+        assert_eq!(replies.len(), requests.len(), "{replies:?}");
+        assert!(replies.iter().all(is_success), "{replies:?}");
+        assert_eq!((self.count_writes)(&replies[2]), 2, "{replies:?}");
+        assert_eq!(entries(temp.path()).count(), 0);
     }
 
     /// A limit on the size of files stands in for a full device, which would need privileges to mount.

@@ -44,6 +44,28 @@ impl LinKv {
     }
 }
 
+/// Pipes `init` and `requests` into a program, and returns its replies to those requests, in their order.
+pub fn replies_to_pipe(mut command: Command, requests: &[Value]) -> Vec<Value> {
+    let (reader, mut writer) = std::io::pipe().expect("a pipe");
+    let init = json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]});
+    for (msg_id, body) in [&init].into_iter().chain(requests).enumerate() {
+        let mut message = json!({"src": "c1", "dest": "n0", "body": body});
+        message["body"]["msg_id"] = json!(msg_id);
+        writeln!(writer, "{message}").expect("the pipe has room");
+    }
+    drop(writer);
+    let output = command.stdin(reader).output().expect("the program starts");
+    assert!(output.status.success(), "{output:?}");
+    let mut replies: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout)
+        .into_iter::<Value>()
+        .map(|message| message.expect("the output is JSON")["body"].take())
+        .filter(|body| body["in_reply_to"].is_u64())
+        .collect();
+    replies.sort_by_key(|reply| reply["in_reply_to"].as_u64());
+    assert_eq!(replies.remove(0)["type"], "init_ok");
+    replies
+}
+
 /// The process of node `n0`. Dropping it sends SIGKILL.
 pub struct Process {
     child: Child,

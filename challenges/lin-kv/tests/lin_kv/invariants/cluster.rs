@@ -10,8 +10,7 @@ use serde_json::json;
 
 use super::check::Invariants;
 use super::{Replication, TermPlan};
-use storage::{Disks, StartMode};
-use test_support::controlled_node::ControlledNode;
+use glomers::TestNode;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide bugs in
 /// counting votes and acknowledgments.
@@ -30,7 +29,7 @@ struct Message {
 
 pub(super) struct Cluster {
     strategy: Strategy,
-    nodes: Vec<ControlledNode>,
+    nodes: Vec<TestNode>,
     pub invariants: Invariants,
     /// The node that is the candidate in an election, and then the leader of the resulting term. This is always node 0
     /// or node 1.
@@ -46,14 +45,11 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn new(strategy: Strategy) -> Self {
         let start = |id: &&str| {
-            let node = ControlledNode::start(id, &NODES, move |cx| {
-                // The nodes are founders from the start, because the test drops the messages before each election.
-                let disk = Disks::default().open(cx.id(), &mut cx.rng());
-                let disk = disk.with_start_mode(StartMode::Found).into();
+            let node = TestNode::in_cluster(id, &NODES, move |cx| {
                 // Use a short request timeout, so that a write expires before the next election. Otherwise the `raft`
                 // crate would propose the write again to every new leader. The logs would then grow too long to check,
                 // because a node reports only the last few entries of its log.
-                strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
+                strategy.node(cx, Options::with_request_timeout(ms(100)))
             })
             .expect("the node starts");
             // Any request ends the node's wait for its cluster.
@@ -176,8 +172,13 @@ impl Cluster {
                 self.in_flight.push(Message { src, dest, line });
             }
         }
-        if let Some(state) = self.nodes[src].take_new_state() {
-            let state = serde_json::from_str(&state).expect("the state of a Raft node");
+        let log = self.nodes[src].take_log();
+        if let Some(state) = log
+            .iter()
+            .rev()
+            .find_map(|line| line.strip_prefix("state "))
+        {
+            let state = serde_json::from_str(state).expect("the state of a Raft node");
             self.invariants.observe(src, state);
         }
     }

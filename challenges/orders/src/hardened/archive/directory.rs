@@ -7,7 +7,7 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use storage::{Disk, DiskWriteFuture};
+use glomers::disk::DiskWriteFuture;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
@@ -22,15 +22,6 @@ impl Directory {
     /// Creates a file store in the directory at `path`, which must exist.
     pub fn new(path: &Path) -> Self {
         Self(path.to_owned())
-    }
-
-    /// Creates a file store in the directory of a node's disk.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the disk is simulated.
-    pub fn beside(disk: &dyn Disk) -> Self {
-        Self::new(disk.dir().expect("a real disk has a directory"))
     }
 
     fn path(&self, number: FileNumber) -> PathBuf {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use storage::DiskWriteFuture;
+use glomers::disk::DiskWriteFuture;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 

@@ -21,14 +21,15 @@ mod tests;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::ops::Range;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 
 #[cfg(unix)]
 pub use directory::Directory;
-pub use memory::MemoryFiles;
+use glomers::disk::DiskWriteFuture;
+pub use memory::{MemoryFiles, NodeFiles};
 use segment::{Item, Segment};
-use storage::DiskWriteFuture;
 
 use crate::hardened::shop::{Record, ShardId};
 
@@ -56,6 +57,15 @@ pub trait ReadAt: Send + Sync {
 
     /// Fills `buffer` with the bytes that start at `offset`.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
+}
+
+/// Returns the files in a node's directory, or the `simulated` ones if it has none.
+pub(crate) fn open_files(dir: Option<&Path>, simulated: NodeFiles) -> Rc<dyn Files> {
+    match dir {
+        #[cfg(unix)]
+        Some(dir) => Rc::new(Directory::new(dir)),
+        _ => Rc::new(simulated),
+    }
 }
 
 /// Durable storage for numbered files.

@@ -17,11 +17,10 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ::storage::{Disk, StartMode};
 use glomers::prelude::*;
 use raft::{
     AdmissionState, Config, Envelope, Note, Outbound, Output as RaftOutput, Packet, Participant,
-    Persistent, Raft, ReadId, Rpc, Wal,
+    Persistent, Raft, ReadId, Rpc, StartMode, Wal,
 };
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
@@ -33,7 +32,7 @@ use self::layout::Layout;
 use self::movement::Movement;
 use self::storage::{MergeResult, Recovered, take_log_entries};
 use crate::Options;
-use crate::hardened::archive::{Archive, Files};
+use crate::hardened::archive::{Archive, NodeFiles};
 use crate::hardened::placement::{Placement, Ranking};
 use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
@@ -110,18 +109,17 @@ impl Groups {
     /// with a different `placement` (the assignment of shards to nodes).
     pub(crate) fn new(
         cx: &Context,
-        disk: Box<dyn Disk>,
-        files: impl Files,
+        files: NodeFiles,
         placement: Placement,
         options: &Options,
     ) -> Result<Self> {
         let layout = Layout::from_placement(&placement);
-        let start_mode = disk.start_mode();
-        let recovered = storage::recover(cx, disk, files, &layout, options.log_bytes_min)?;
+        let recovered = storage::recover(cx, files, &layout, options.log_bytes_min)?;
         let Recovered {
             wal,
             archive,
             groups: mut recovered_groups,
+            default_start_mode,
         } = recovered;
         let groups = Self {
             groups: RefCell::default(),
@@ -129,7 +127,7 @@ impl Groups {
             joined: RefCell::new((!placement.has_spares()).then(Vec::new)),
             placement,
             replace_after: options.replace_after,
-            start_mode,
+            start_mode: options.start_mode.unwrap_or(default_start_mode),
             wal: Cell::new(None),
             archive: RefCell::new(archive),
             merge_result: MergeResult::default(),

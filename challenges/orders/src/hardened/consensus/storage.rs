@@ -17,13 +17,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{LOG_FORMAT, Output as RaftOutput, Persistent, Record as RaftChange, Wal};
+use raft::{LOG_FORMAT, Output as RaftOutput, Persistent, Record as RaftChange, StartMode, Wal};
 use serde::{Deserialize, Serialize};
-use storage::Disk;
 
 use super::Groups;
 use super::layout::Layout;
-use crate::hardened::archive::{Archive, FileNumber, Files, SegmentPlan};
+use crate::hardened::archive::{self, Archive, FileNumber, NodeFiles, SegmentPlan};
 use crate::hardened::shop::{Command, ShardId};
 
 /// Idle records trigger a compaction only if there are at least this many. A lower limit rewrites the log more often,
@@ -48,6 +47,7 @@ pub(super) struct Recovered {
     pub(super) wal: Wal,
     pub(super) archive: Archive,
     pub(super) groups: BTreeMap<ShardId, Persistent<Command>>,
+    pub(super) default_start_mode: StartMode,
 }
 
 /// Reads the log file and opens the archive segments that it lists. Prints a warning if the last write was torn.
@@ -59,8 +59,7 @@ pub(super) struct Recovered {
 /// and initial nodes). After finding corruption or a different layout, this function leaves all files unchanged.
 pub(super) fn recover(
     cx: &Context,
-    disk: Box<dyn Disk>,
-    files: impl Files,
+    files: NodeFiles,
     layout: &Layout,
     min_compaction_bytes: u64,
 ) -> Result<Recovered> {
@@ -71,6 +70,8 @@ pub(super) fn recover(
         WalEntry::Group(shard, change) => groups.entry(shard).or_default().replay(change),
     };
     let hint = LOG_FORMAT.replacement_hint;
+    let disk = cx.open_disk(LOG_FORMAT)?;
+    let files = archive::open_files(disk.dir(), files);
     let log_name = disk.name();
     let to_error =
         |e: io::Error| Error::crash(format!("the archive beside {log_name}: {e}. {hint}"));
@@ -91,16 +92,15 @@ pub(super) fn recover(
             "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {hint}"
         )));
     }
-    let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;
-    let (mut wal, warning) = log.open(min_compaction_bytes)?;
+    let archive = Archive::open(files, &segments).map_err(to_error)?;
+    let default_start_mode = log.default_start_mode();
+    let mut wal = log.open_for(cx, min_compaction_bytes)?;
     wal.store_settings(serde_json::to_value(layout)?);
-    if let Some(warning) = warning {
-        cx.log(&warning);
-    }
     Ok(Recovered {
         wal,
         archive,
         groups,
+        default_start_mode,
     })
 }
 

@@ -18,10 +18,9 @@ use std::time::Duration;
 use glomers::NodeId;
 use raft::{
     Admission, AdmissionState, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet,
-    Persistent, Raft, Record, Status,
+    Persistent, Raft, Record, StartMode, Status,
 };
 use serde::{Deserialize, Serialize};
-use storage::StartMode;
 
 pub(crate) use self::describe::{describe_packet, describe_record};
 pub(crate) use self::invariants::Invariants;

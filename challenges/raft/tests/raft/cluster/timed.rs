@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use raft::{Config, Raft};
-use storage::StartMode;
+use raft::{Config, Raft, StartMode};
 
 use super::{Cluster, InFlightMessage, Invariants, Op};
 

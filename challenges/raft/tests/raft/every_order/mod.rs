@@ -12,7 +12,7 @@
 mod search;
 mod server;
 
-use storage::StartMode::{self, Found, Infer, Rejoin};
+use raft::StartMode::{self, Found, Infer, Rejoin};
 
 use self::search::{Scope, search};
 

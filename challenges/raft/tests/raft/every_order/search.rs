@@ -13,8 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use raft::{DiskId, Founders};
-use storage::StartMode;
+use raft::{DiskId, Founders, StartMode};
 
 use super::server::{Message, Promises, SERVER_COUNT, Server, Start};
 

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use glomers::NodeId;
 use raft::{
-    Admission, Config, DiskId, Envelope, Floor, Founders, Note, Outbound, Persistent, Raft, Status,
-    Term,
+    Admission, Config, DiskId, Envelope, Floor, Founders, Note, Outbound, Persistent, Raft,
+    StartMode, Status, Term,
 };
-use storage::StartMode;
 
 use crate::cluster::{Op, describe_packet};
 

@@ -15,14 +15,13 @@ use std::time::Duration;
 
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{ms, secs};
-use glomers::{Context, Link, Seams, serve};
-use raft::{Appended, Envelope, LogEnd, Note, Options, Replica, Rpc, Term};
+use glomers::{Context, Disks, Link, Seams, serve};
+use raft::{Appended, Envelope, LogEnd, Note, Options, Replica, Rpc, StartMode, Term};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
-use storage::{Disks, StartMode};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -155,11 +154,12 @@ impl LiveCluster {
             .clone();
         let is_replacement = self.state.borrow().replaced.contains(&node);
         let make_node = move |cx: &Context| {
-            let mut disk = disks.for_node(cx);
-            if is_replacement {
-                disk = disk.with_start_mode(StartMode::Rejoin);
-            }
-            Replica::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT)).map(ListNode)
+            disks.attach(cx);
+            let options = Options {
+                start_mode: is_replacement.then_some(StartMode::Rejoin),
+                ..Options::with_request_timeout(REQUEST_TIMEOUT)
+            };
+            Replica::new(cx, options).map(ListNode)
         };
         let task = spawn_local(async move {
             if let Err(error) = serve(link, seams, make_node).await {

@@ -14,7 +14,6 @@ use glomers::prelude::*;
 
 use crate::fault_profile::FaultProfile;
 use crate::suite::{Mutant, MutantSuite};
-use ::storage::Storage;
 use polls::*;
 use storage::*;
 
@@ -194,7 +193,7 @@ fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) ->
     run_workload(
         profile,
         Simulation::new(seed).nodes(2, move |cx: &Context| {
-            strategy.node(cx, Storage::volatile(), Settings::default())
+            strategy.node(cx, Settings::default())
         }),
     )
 }

@@ -4,7 +4,6 @@
 use eddy_harness::seed::ChaCha8Rng;
 use rand::RngExt;
 use rand_distr::StandardNormal;
-use storage::Storage;
 
 use super::*;
 
@@ -164,7 +163,7 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
             eager: round <= Windows::balanced().round,
             ..Windows::every(round)
         };
-        Strategy::Hardened.node(cx, Storage::volatile(), windows)
+        Strategy::Hardened.node(cx, windows)
     };
     let options = "-w broadcast --node-count 2 --time-limit 10 --rate 30";
     let builds = Vec::from_iter((0..80).map(|version| {

@@ -7,7 +7,6 @@ use std::time::Duration;
 use broadcast::{Strategy, Windows};
 use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
-use storage::Storage;
 
 use super::contrast::Trend;
 use super::*;
@@ -107,7 +106,7 @@ fn main_trends(builds: &[Vec<Measurement>]) -> [Trend; 3] {
 fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
     let mut builds = [kafka::Strategy::CompareAndSet, kafka::Strategy::Leader].map(|step| {
         simulate_build("5c", 2, step as u64, move |cx| {
-            step.node(cx, Storage::volatile(), kafka::Settings::default())
+            step.node(cx, kafka::Settings::default())
         })
     });
     assert_eq!(main_trends(&builds)[0], Trend::Lower);
@@ -142,7 +141,7 @@ fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
             ..Windows::balanced()
         };
         simulate_build("3d", 10, round_ms, move |cx| {
-            Strategy::Hardened.node(cx, Storage::volatile(), windows)
+            Strategy::Hardened.node(cx, windows)
         })
     });
     assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);

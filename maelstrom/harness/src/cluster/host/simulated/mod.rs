@@ -26,7 +26,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use glomers::{Context, IntoNode, Link, Seams};
+use glomers::{Context, Disks, IntoNode, Link, Seams};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc;
 use tokio::task::LocalSet;
@@ -59,18 +59,17 @@ type Task = Pin<Box<dyn Future<Output = Result<()>>>>;
 /// Creates nodes. The host calls the factory each time it starts or restarts a node.
 ///
 /// Each node gets a `Link`, which carries its messages, and `Seams`, which supplies its wall clock, random seed and
-/// log.
+/// log. It keeps its simulated disk across restarts.
 #[derive(Clone)]
-pub struct NodeFactory(Rc<dyn Fn(Link, Seams) -> Task>);
+pub struct NodeFactory(Rc<dyn Fn(Link, Seams, Disks) -> Task>);
 
 impl NodeFactory {
     /// Creates a factory that calls `make` to construct each node.
     pub fn new<M: IntoNode + 'static>(
         make: impl Fn(&Context) -> M + Clone + 'static,
     ) -> NodeFactory {
-        NodeFactory(Rc::new(move |link, seams| {
-            let make = make.clone();
-            Box::pin(glomers::serve(link, seams, move |cx: &Context| make(cx)))
+        NodeFactory(Rc::new(move |link, seams, disks| {
+            Box::pin(glomers::serve(link, seams, disks.give_to(make.clone())))
         }))
     }
 }
@@ -89,6 +88,7 @@ pub struct SimulatedHost {
     /// The index of the first node that panicked, and a description of the panic.
     panic: Rc<OnceCell<(usize, String)>>,
     factory: NodeFactory,
+    disks: Disks,
     seed: Seed,
     names: Vec<String>,
     nodes: Vec<Option<Node>>,
@@ -144,6 +144,7 @@ impl SimulatedHost {
             heartbeat: Heartbeat::register(seed, names),
             panic: Rc::default(),
             factory,
+            disks: Disks::default(),
             seed: seed.derive("nodes"),
             names: names.to_vec(),
             nodes: names.iter().map(|_| None).collect(),
@@ -371,7 +372,7 @@ impl Host for SimulatedHost {
             outbound: Box::new(outbound),
         };
         let seams = self.seams(node, incarnation);
-        let node_future = (self.factory.0)(link, seams);
+        let node_future = (self.factory.0)(link, seams, self.disks.clone());
         // Give each node its own `LocalSet`, so that pausing or killing the node also stops its spawned tasks.
         let node_future = async move { LocalSet::new().run_until(node_future).await };
         let gate = Rc::new(Gate::default());

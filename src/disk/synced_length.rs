@@ -8,8 +8,7 @@
 //! valid lower bound. The file itself therefore needs no sync when the length grows.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
+use std::io::{self, ErrorKind, Seek, Write};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
@@ -45,8 +44,9 @@ impl SyncedLength {
     /// This method does not sync the file, so a power loss may bring back the previous synced length. That is safe only
     /// if the length never decreases, so `length` must be at least the previous value.
     pub(super) fn raise(&self, length: u64) -> io::Result<()> {
-        self.file()?
-            .write_all_at(&encode(length), 0)
+        let mut file = self.file()?;
+        file.rewind()
+            .and_then(|()| file.write_all(&encode(length)))
             .map_err(|e| with_path(&self.path, &e))
     }
 

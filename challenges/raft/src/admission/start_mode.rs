@@ -15,15 +15,3 @@ pub enum StartMode {
     /// Recover the data from the other nodes, and never found a cluster. For a node that replaces a lost one.
     Rejoin,
 }
-
-impl StartMode {
-    /// Returns the mode for a disk that lasts exactly as long as a test. Such a disk is empty only if the node has never
-    /// promised anything. Otherwise the node goes by what it has stored.
-    pub(crate) fn in_a_test(is_disk_empty: bool) -> Self {
-        if is_disk_empty {
-            Self::Found
-        } else {
-            Self::Infer
-        }
-    }
-}

@@ -1,12 +1,14 @@
 //! A node's directory, which is private to its user and locked against other processes.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rustix::fs::fsync;
+use super::platform;
+
+/// The file that holds the lock on a system that cannot lock a directory.
+pub(super) const LOCK_FILE: &str = ".lock";
 
 /// How long to wait for the lock. If a process is killed during an `fsync`, it keeps its lock until that call finishes.
 /// With a shorter timeout, a node that restarts immediately could fail to get the lock. A longer timeout would delay the
@@ -17,7 +19,7 @@ const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How far a sync pushes the data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Durability {
+pub(super) enum Durability {
     /// Through the drive's cache, so that it survives a power loss.
     Flushed,
     /// As far as `fsync` does. On Linux, that is the same. On macOS, it skips the flush of the drive's cache, for which
@@ -32,7 +34,7 @@ impl Durability {
     pub(super) fn sync(self, file: &File) -> io::Result<()> {
         match self {
             Self::Flushed => file.sync_all(),
-            Self::Synced => Ok(fsync(file)?),
+            Self::Synced => platform::fsync(file),
             Self::Written => Ok(()),
         }
     }
@@ -55,7 +57,7 @@ impl NodeDir {
     /// Returns [`ErrorKind::ResourceBusy`] if the directory is already locked.
     pub(super) fn lock(path: PathBuf, durability: Durability) -> io::Result<Self> {
         create_dir_durably(&path, durability)?;
-        let handle = File::open(&path).map_err(|e| with_path(&path, &e))?;
+        let handle = platform::open_dir(&path).map_err(|e| with_path(&path, &e))?;
         lock(&handle).map_err(|e| with_path(&path, &e))?;
         Ok(Self {
             path,
@@ -79,7 +81,7 @@ impl NodeDir {
     pub(super) fn find_any_file(&self) -> io::Result<Option<PathBuf>> {
         for entry in fs::read_dir(&self.path).map_err(|e| with_path(&self.path, &e))? {
             let path = entry?.path();
-            if path.is_file() {
+            if path.is_file() && !path.ends_with(LOCK_FILE) {
                 return Ok(Some(path));
             }
         }
@@ -89,23 +91,17 @@ impl NodeDir {
 
 /// Opens a file. If it is missing, creates it so that only this user can read it.
 pub(super) fn open_private_file(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
-    options
+    platform::private(options)
         .create(true)
-        .mode(0o600)
         .open(path)
         .map_err(|e| with_path(path, &e))
 }
 
 /// Creates a directory that only this user can enter.
-pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
-    DirBuilder::new()
-        .mode(0o700)
-        .create(path)
-        .map_err(|e| with_path(path, &e))
+pub(super) fn create_private_dir(path: &Path) -> io::Result<()> {
+    platform::create_private_dir(path).map_err(|e| with_path(path, &e))
 }
 
-/// Locks the directory itself, without using a lock file. Creating a lock file would modify the directory, and a node
-/// that refuses to start must leave its directory unchanged.
 fn lock(dir: &File) -> io::Result<()> {
     let mut elapsed = Duration::ZERO;
     loop {
@@ -136,9 +132,12 @@ fn create_dir_durably(dir: &Path, durability: Durability) -> io::Result<()> {
         Err(_) if !dir.is_dir() => return Err(with_path(dir, &ErrorKind::NotADirectory.into())),
         _ => {}
     }
-    File::open(parent)
-        .and_then(|parent| durability.sync(&parent))
-        .map_err(|e| with_path(parent, &e))
+    if cfg!(unix) {
+        File::open(parent)
+            .and_then(|parent| durability.sync(&parent))
+            .map_err(|e| with_path(parent, &e))?;
+    }
+    Ok(())
 }
 
 /// Returns the parent of a path, or `.` for a bare file name.

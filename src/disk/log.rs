@@ -16,9 +16,8 @@
 use std::fmt::Display;
 use std::io;
 
-use glomers::{Error, Result};
-
-use crate::{Disk, Format};
+use super::{Disk, Format};
+use crate::{Error, Result};
 
 /// Size of a frame's header. The header holds the [magic bytes](Format::magic), the length of the frame's contents, and
 /// the CRC-32 of the contents. Both numbers are little-endian.

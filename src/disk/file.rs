@@ -1,14 +1,13 @@
 //! Stores a node's log in a real file.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::node_dir::{Durability, NodeDir, open_private_file, with_path};
 use super::synced_length::SyncedLength;
-use super::{Disk, DiskWriteFuture, StartMode};
-use crate::Format;
+use super::{Disk, DiskWriteFuture, Format, Lifetime};
 
 /// A `Disk` that is backed by a real file. Its errors name the file.
 pub struct FileDisk {
@@ -17,7 +16,7 @@ pub struct FileDisk {
     /// The length of the log in bytes, synced or not.
     length: u64,
     works_during_sync: bool,
-    start_mode: StartMode,
+    lifetime: Lifetime,
 }
 
 /// The parts of a disk that never change, which the thread that syncs it shares.
@@ -37,12 +36,13 @@ impl FileDisk {
     /// [`ErrorKind::NotFound`] if the log is missing from a directory that contains other files. Any other error means
     /// that the directory or the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str, format: Format) -> io::Result<Self> {
-        Self::open_in(Self::node_dir(data_dir, node), format, Durability::Flushed)
+        let dir = Self::node_dir(data_dir, node);
+        Self::open_in(dir, format, Durability::Flushed, Lifetime::Unknown)
     }
 
     /// Returns the directory of a node. All bytes of its ID except letters, digits, `-` and `_` are percent-encoded, so
     /// that an ID such as `../x` cannot refer to a path outside the data directory.
-    pub(crate) fn node_dir(data_dir: &Path, node: &str) -> PathBuf {
+    pub(super) fn node_dir(data_dir: &Path, node: &str) -> PathBuf {
         let escaped = node.bytes().map(|byte| match byte {
             b'-' | b'_' => char::from(byte).to_string(),
             _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
@@ -52,10 +52,11 @@ impl FileDisk {
     }
 
     /// Opens a log like [`open`](Self::open), given the node's own directory.
-    pub(crate) fn open_in(
+    pub(super) fn open_in(
         node_dir: PathBuf,
         format: Format,
         durability: Durability,
+        lifetime: Lifetime,
     ) -> io::Result<Self> {
         let dir = NodeDir::lock(node_dir, durability)?;
         let log_path = dir.path().join(format.name).with_extension("log");
@@ -72,7 +73,8 @@ impl FileDisk {
             );
             return Err(io::Error::new(ErrorKind::NotFound, format.refusal(&damage)));
         }
-        let log = open_log(&log_path)?;
+        // Windows cannot truncate a file that is open for appending, so writes follow the file's position.
+        let log = open_private_file(&log_path, OpenOptions::new().read(true).write(true))?;
         // Sync the directory, because a new file is not durable until its directory entry is.
         dir.sync()?;
         Ok(Self {
@@ -84,18 +86,8 @@ impl FileDisk {
                 log_path,
             }),
             works_during_sync: format.works_during_sync,
-            start_mode: StartMode::Infer,
+            lifetime,
         })
-    }
-
-    /// Sets what the node does if this disk is empty.
-    #[must_use]
-    pub fn with_start_mode(self, start_mode: StartMode) -> Self {
-        Self { start_mode, ..self }
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.length == 0
     }
 
     /// Runs a write that waits for the device.
@@ -139,7 +131,7 @@ impl Files {
         fs::rename(&new_path, &self.log_path).map_err(|e| with_path(&self.log_path, &e))?;
         self.dir.sync()?;
         self.synced_length.raise(length)?;
-        open_log(&self.log_path)
+        Ok(file)
     }
 }
 
@@ -152,8 +144,8 @@ impl Disk for FileDisk {
         Some(self.files.dir.path())
     }
 
-    fn start_mode(&self) -> StartMode {
-        self.start_mode
+    fn lifetime(&self) -> Lifetime {
+        self.lifetime
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {
@@ -175,6 +167,7 @@ impl Disk for FileDisk {
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         self.log
             .set_len(length)
+            .and_then(|()| (&*self.log).seek(SeekFrom::Start(length)))
             .map_err(|e| with_path(&self.files.log_path, &e))?;
         self.length = length;
         self.files.sync_log(&self.log)?;
@@ -204,10 +197,6 @@ impl Disk for FileDisk {
             Ok(())
         })
     }
-}
-
-fn open_log(path: &Path) -> io::Result<File> {
-    open_private_file(path, OpenOptions::new().read(true).append(true))
 }
 
 #[cfg(test)]

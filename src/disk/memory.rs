@@ -6,13 +6,15 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers::Context;
 use rand::{Rng, RngExt};
 
-use super::{Disk, DiskWriteFuture, StartMode};
+use super::{Disk, DiskWriteFuture, Lifetime, OpenDisk};
+use crate::Context;
 
-/// The disks of a cluster, one per node. Clones share the same disks, so the code that restarts a node can give the
-/// node its previous disk.
+/// Simulated disks, one per node. In a crash, a disk keeps a random prefix of the bytes that were not yet synced.
+///
+/// Eddy's simulations and [`TestNode`](crate::TestNode) have their own. Use this type to make syncs take time, or to
+/// restart a node that you [`serve`](crate::serve) yourself. Clones share the same disks, so each run needs new ones.
 #[derive(Clone, Default)]
 pub struct Disks {
     disks: Rc<RefCell<BTreeMap<String, Rc<RefCell<DiskContents>>>>>,
@@ -51,18 +53,43 @@ impl Disks {
     }
 
     /// Sets the duration of future syncs.
+    #[doc(hidden)]
     pub fn set_sync_time(&self, sync_time: Duration) {
         self.sync_time.set(sync_time);
     }
 
-    /// Opens the disk of a starting node, with the start mode of a program that gets no options.
+    /// Returns a constructor of nodes that gives each node its disk, and then calls `make_node`.
+    pub fn give_to<N>(
+        self,
+        make_node: impl Fn(&Context) -> N + Clone,
+    ) -> impl Fn(&Context) -> N + Clone {
+        move |cx| {
+            self.attach(cx);
+            make_node(cx)
+        }
+    }
+
+    /// Gives a starting node its disk, which stays closed unless the node opens it.
+    #[doc(hidden)]
+    pub fn attach(&self, cx: &Context) {
+        cx.replace_disk(self.clone().into_seam());
+    }
+
+    pub(crate) fn into_seam(self) -> OpenDisk {
+        Box::new(move |cx, _| Ok(Box::new(self.for_node(cx))))
+    }
+
+    /// Opens the disk of a starting node, which lasts as long as the test.
+    #[doc(hidden)]
     pub fn for_node(&self, cx: &Context) -> MemoryDisk {
-        let disk = self.open(cx.id(), &mut cx.rng());
-        let is_empty = disk.contents.borrow().durable_bytes.is_empty();
-        disk.with_start_mode(StartMode::in_a_test(is_empty))
+        MemoryDisk {
+            lifetime: Lifetime::Test,
+            ..self.open(cx.id(), &mut cx.rng())
+        }
     }
 
     /// Opens a node's disk. Only a random prefix of the unsynced bytes survives, as if the node had just crashed.
+    #[doc(hidden)]
     pub fn open(&self, node: &str, rng: &mut impl Rng) -> MemoryDisk {
         let mut disks = self.disks.borrow_mut();
         let contents = Rc::clone(disks.entry(node.to_owned()).or_default());
@@ -83,16 +110,18 @@ impl Disks {
             node: node.to_owned(),
             contents,
             sync_time: Rc::clone(&self.sync_time),
-            start_mode: StartMode::Infer,
+            lifetime: Lifetime::Unknown,
         }
     }
 
     /// Returns the crash and data loss counters.
+    #[doc(hidden)]
     pub fn losses(&self) -> Losses {
         *self.losses.borrow()
     }
 
     /// Simulates damage to a node's disk, by letting a closure modify the durable bytes.
+    #[doc(hidden)]
     pub fn damage(&self, node: &str, modify: impl FnOnce(&mut Vec<u8>)) {
         if let Some(contents) = self.disks.borrow().get(node) {
             modify(&mut contents.borrow_mut().durable_bytes);
@@ -105,16 +134,10 @@ pub struct MemoryDisk {
     node: String,
     contents: Rc<RefCell<DiskContents>>,
     sync_time: Rc<Cell<Duration>>,
-    start_mode: StartMode,
+    lifetime: Lifetime,
 }
 
 impl MemoryDisk {
-    /// Sets what the node does if this disk is empty.
-    #[must_use]
-    pub fn with_start_mode(self, start_mode: StartMode) -> Self {
-        Self { start_mode, ..self }
-    }
-
     /// Sleeps for as long as an fsync takes. The node may crash in the meantime.
     async fn fsync_delay(&self) {
         let sync_time = self.sync_time.get();
@@ -129,8 +152,8 @@ impl Disk for MemoryDisk {
         format!("the disk of {}", self.node)
     }
 
-    fn start_mode(&self) -> StartMode {
-        self.start_mode
+    fn lifetime(&self) -> Lifetime {
+        self.lifetime
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {
