@@ -172,8 +172,9 @@ impl Context {
 
     /// Stops the node because of an error that it cannot recover from, such as a failed disk.
     ///
-    /// Messages sent before this call are still written, and later ones are dropped. The caller
-    /// runs until it returns or waits, but no other handler or task runs again.
+    /// Messages sent before this call are still written, and later ones are dropped. Unsynced
+    /// [records](Self::store) are kept only if such a message waits for them. The caller runs until
+    /// it returns or waits, but no other handler or task runs again.
     /// [`serve`](crate::serve) returns the error, and [`run`](crate::run) prints it to stderr and
     /// exits with code 1. Only the first error counts.
     ///

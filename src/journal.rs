@@ -49,8 +49,9 @@ impl Context {
     /// first. Call it once, in the function that creates the node.
     ///
     /// On Maelstrom, this call asks `lin-kv` for the node's directory, which costs two messages.
-    /// Requests wait meanwhile. A node that reads from a terminal, or from a pipe that has ended,
-    /// starts empty and keeps its records only in memory.
+    /// Requests wait meanwhile. It first has to answer `init`, so a later error of the constructor
+    /// ends the process. A node that reads from a terminal, or from a pipe that has ended, starts
+    /// empty and keeps its records only in memory.
     ///
     /// # Errors
     ///
@@ -198,7 +199,7 @@ impl Journal {
         self.header.get().is_some()
     }
 
-    /// Adds lines to the next frame, or stops the node if there are none to add.
+    /// Adds lines to the next frame, or stops the node if they are an error or the journal is not open.
     fn write(&self, cx: &Context, lines: serde_json::Result<Vec<u8>>, replaces_log: bool) {
         let problem = match lines {
             Ok(lines) if self.is_open() => return self.extend_frame(lines, replaces_log),
@@ -228,15 +229,29 @@ impl Journal {
         }
     }
 
-    /// Waits until a record has been unsynced for too long.
+    fn due_at(&self) -> Option<Instant> {
+        self.next_frame.borrow().as_ref().map(|frame| frame.due_at)
+    }
+
+    /// Returns whether a record has been unsynced for too long.
+    pub(crate) fn is_due(&self) -> bool {
+        self.due_at().is_some_and(|at| at <= Instant::now())
+    }
+
+    /// Waits until the journal [is due](Self::is_due).
     pub(crate) async fn wait_until_due(&self) {
         loop {
-            let due_at = self.next_frame.borrow().as_ref().map(|frame| frame.due_at);
-            match due_at {
+            match self.due_at() {
                 Some(due_at) => return sleep_until(due_at).await,
                 None => self.frame_started.notified().await,
             }
         }
+    }
+
+    /// Releases the disk of a node that refuses to start. Returns whether that has dropped records.
+    pub(crate) fn close(&self) -> bool {
+        self.log.take();
+        self.next_frame.take().is_some()
     }
 
     /// Makes all records durable that have been stored so far.

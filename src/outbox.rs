@@ -152,6 +152,11 @@ impl Outbox {
         Ok(())
     }
 
+    /// Discards the buffered messages.
+    pub(crate) fn clear(&self) {
+        self.buffer.take();
+    }
+
     /// Discards all later messages. Those in the buffer can still be flushed.
     pub(crate) fn close(&self) {
         self.is_closed.set(true);

@@ -85,7 +85,11 @@ async fn event_loop(
             unanswered_init: Some(line.clone()),
         }));
         server.receive_batch(&line);
-        inbox = host.setup.take().expect("it is only borrowed").inbox;
+        inbox = host
+            .setup
+            .take()
+            .expect("a constructor only borrows the setup")
+            .inbox;
         flush(&host, &mut output).await?;
     }
     server.receive_batch(&inbox.take_lines());
@@ -100,9 +104,6 @@ async fn event_loop(
             biased;
 
             Ok(error) = &mut fatal_error => break Err(Failure::Node(error)),
-            () = host.journal.wait_until_due(), if host.journal.is_open() => {
-                flush(&host, &mut output).await?;
-            }
             batch = inbox.batches.recv(), if shutdown_deadline.is_none() => {
                 let Some(batch) = batch else {
                     shutdown_deadline = Some(Instant::now() + SHUTDOWN_TIMEOUT);
@@ -114,16 +115,15 @@ async fn event_loop(
                 bytes_since_flush += batch.len();
                 inbox.recycle(batch);
 
-                // A steady stream of input must not starve the output or the node's tasks.
-                if bytes_since_flush >= BATCH_BYTES || outbox.len() >= BATCH_BYTES {
+                // A steady stream of input must not starve the output, the disk or the node's tasks.
+                if bytes_since_flush >= BATCH_BYTES
+                    || outbox.len() >= BATCH_BYTES
+                    || host.journal.is_due()
+                {
                     bytes_since_flush = 0;
                     flush(&host, &mut output).await?;
                     yield_now().await;
                 }
-            }
-            () = outbox.wait_for_message() => {
-                bytes_since_flush = 0;
-                flush(&host, &mut output).await?;
             }
             finished = server.handlers.running.join_next(), if shutdown_deadline.is_some() => {
                 if finished.is_none() {
@@ -135,9 +135,19 @@ async fn event_loop(
                 host.log(&format!("abandoned {unfinished} unfinished requests"));
                 break Ok(());
             }
+            () = outbox.wait_for_message() => {
+                bytes_since_flush = 0;
+                flush(&host, &mut output).await?;
+            }
+            () = host.journal.wait_until_due(), if host.journal.is_open() => {
+                flush(&host, &mut output).await?;
+            }
         }
     };
-    flush(&host, &mut output).await?;
+    // The last records of a node that has failed are suspect, and needed only by its last messages.
+    if outcome.is_ok() || outbox.len() > 0 {
+        flush(&host, &mut output).await?;
+    }
     outcome
 }
 

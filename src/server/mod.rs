@@ -148,6 +148,10 @@ impl<'m> Server<'m> {
             Err(error) => {
                 cx.log(&format!("the node failed to start: {error}"));
                 cx.cancel_tasks();
+                if self.host.journal.close() {
+                    // The constructor's messages may depend on its records.
+                    self.host.outbox.clear();
+                }
                 if self.host.has_answered_init() {
                     // Only an exit can still report the error.
                     cx.fail(error.clone());

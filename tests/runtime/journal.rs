@@ -145,6 +145,34 @@ fn record_is_synced_within_100_ms_without_a_message() {
 }
 
 #[test]
+fn task_that_always_has_a_record_due_does_not_starve_the_input() {
+    let mut node = TestNode::start(Disks::new(ms(100)).give_to(|cx| {
+        cx.spawn_with(async |cx| {
+            loop {
+                cx.sleep(ms(20)).await;
+                cx.store(&(0, "tick"));
+            }
+        });
+        Registers::new(cx)
+    }));
+    node.run_for(ms(1000));
+    assert_eq!(read(&mut node), json!({}));
+}
+
+#[test]
+fn constructor_that_fails_changes_no_record() {
+    let disks = Disks::default();
+    write(&start(&disks), 0, "a");
+    let refuse = disks.clone().give_to(|cx| {
+        Registers::new(cx)?;
+        cx.store_snapshot([(1, "b")]);
+        Err::<Registers, _>(Error::abort("no"))
+    });
+    assert!(TestNode::in_cluster("n0", &["n0"], refuse).is_err());
+    assert_eq!(read(&mut start(&disks)), json!({"0": "a"}));
+}
+
+#[test]
 fn records_are_synced_when_the_input_ends() {
     in_virtual_time(async || {
         let disks = Disks::default();

@@ -50,7 +50,7 @@ where
         node: cx.id().into(),
         nodes: cx.nodes().iter().cloned().collect(),
     };
-    if let Some(mismatch) = owner.describe_mismatch(&log) {
+    if let Some(mismatch) = owner.describe_mismatch(&log, persistent.log.last_index() > 0) {
         return Err(Error::crash(format!(
             "{} {mismatch}, but this is {owner}: refusing to start. Use the original nodes, or an empty data directory",
             log.name()
@@ -68,17 +68,24 @@ where
 
 impl Owner {
     /// Returns why this node cannot use a log, or `None` if it can.
-    fn describe_mismatch(&self, log: &Scanned) -> Option<String> {
-        match log.settings().map(Self::deserialize) {
-            Some(Ok(stored)) => (stored != *self).then(|| format!("belongs to {stored}")),
-            Some(Err(_)) => Some("belongs to another program".to_owned()),
-            // Releases up to 0.3.0 stored no owner, but their cluster IDs name at least a quorum.
-            None => {
-                let mut members = log.admission_state(0)?.known_members().into_iter();
-                let stranger = members.find(|member| !self.nodes.contains(*member))?;
-                Some(format!("belongs to a cluster with {stranger}"))
-            }
+    fn describe_mismatch(&self, log: &Scanned, has_entries: bool) -> Option<String> {
+        if let Some(settings) = log.settings() {
+            return match Self::deserialize(settings) {
+                Ok(stored) => (stored != *self).then(|| format!("belongs to {stored}")),
+                Err(_) => Some(format!("belongs to a node with the settings {settings}")),
+            };
         }
+        // Releases up to 0.3.0 stored no owner. But a cluster ID names only nodes of its cluster, and a quorum of them
+        // once the log has an entry. The earliest releases stored no cluster ID either.
+        let members = log.admission_state(0)?.known_members();
+        let has_stranger = members.iter().any(|member| !self.nodes.contains(*member));
+        let lacks_quorum = has_entries && (1..=self.nodes.len() / 2).contains(&members.len());
+        (has_stranger || lacks_quorum).then(|| {
+            format!(
+                "belongs to a cluster with [{}]",
+                Vec::from_iter(members).join(", ")
+            )
+        })
     }
 }
 

@@ -82,7 +82,7 @@ pub struct Scanned {
 
 impl Scanned {
     /// Returns the name of the log, for error messages.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 

@@ -47,7 +47,7 @@ pub(crate) fn find_disk(cx: &Context, format: Format) -> Result<Box<dyn Disk>> {
         Ok(TempDir { path, lifetime }) => {
             let disk = FileDisk::open_in(path.clone(), format, Durability::Written, lifetime);
             let disk = box_disk(cx, disk)?;
-            temp_dir::remove_abandoned(&root, &path, cx.wall_clock());
+            temp_dir::remove_abandoned(&root, &path);
             temp_dir::keep_fresh(path);
             Ok(disk)
         }

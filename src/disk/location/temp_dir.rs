@@ -8,7 +8,7 @@ use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use crate::disk::node_dir::create_private_dir;
 use crate::disk::{Lifetime, platform};
@@ -108,17 +108,19 @@ pub(super) fn keep_fresh(dir: PathBuf) {
     });
 }
 
-/// Removes the abandoned directories in `root` that have the same owner as `own_dir`. `now` is the
-/// time since the Unix epoch. Errors are ignored, because a leftover directory does no harm.
-pub(super) fn remove_abandoned(root: &Path, own_dir: &Path, now: Duration) {
-    let Ok(own) = fs::metadata(own_dir) else {
+/// Removes the abandoned directories in `root` that have the same owner as `own_dir`. Their age
+/// counts up to its last change, which does not depend on this node's clock. Errors are ignored,
+/// because a leftover directory does no harm.
+pub(super) fn remove_abandoned(root: &Path, own_dir: &Path) {
+    let (Ok(own), Ok(now)) = (fs::metadata(own_dir), last_change(own_dir)) else {
         return;
     };
     for entry in fs::read_dir(root).into_iter().flatten().flatten() {
         let dir = entry.path();
         if entry.file_name().to_str().is_some_and(is_node_dir)
             && is_own_dir(&dir, &own)
-            && last_change(&dir).is_ok_and(|at| at + MAX_AGE < now)
+            && last_change(&dir)
+                .is_ok_and(|at| now.duration_since(at).is_ok_and(|age| age > MAX_AGE))
         {
             let _ = remove_unless_locked(&dir);
         }
@@ -138,13 +140,13 @@ fn is_own_dir(path: &Path, own: &Metadata) -> bool {
     fs::symlink_metadata(path).is_ok_and(|dir| dir.is_dir() && platform::have_same_owner(&dir, own))
 }
 
-/// Returns when a directory or one of its files last changed, as a time since the Unix epoch.
-pub(super) fn last_change(dir: &Path) -> io::Result<Duration> {
+/// Returns when a directory or one of its files last changed.
+fn last_change(dir: &Path) -> io::Result<SystemTime> {
     let mut changed_at = fs::metadata(dir)?.modified()?;
     for entry in fs::read_dir(dir)? {
         changed_at = changed_at.max(entry?.metadata()?.modified()?);
     }
-    Ok(changed_at.duration_since(UNIX_EPOCH).unwrap_or_default())
+    Ok(changed_at)
 }
 
 fn remove_unless_locked(dir: &Path) -> io::Result<()> {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep};
 
-use super::temp_dir::{MAX_AGE, TempDir, last_change, remove_abandoned};
+use super::temp_dir::{MAX_AGE, TempDir, remove_abandoned};
 use super::token::{Interruption, Search};
 use crate::disk::Lifetime;
 use crate::inbox::{Inbox, Setup};
@@ -233,6 +233,17 @@ fn ended_input_passes_on_all_requests_and_leaves_nothing() {
 }
 
 #[test]
+fn restart_whose_input_ends_does_not_pass_for_an_empty_node() {
+    let harness = Harness::new(200);
+    harness.find(1);
+    let outcome = harness.start(2, &[line("c1", read_request())], 300).outcome;
+    assert!(
+        matches!(outcome, Err(Interruption::Failed(_))),
+        "{outcome:?}"
+    );
+}
+
+#[test]
 fn vanished_directory_is_known_as_lost_in_every_later_start() {
     let harness = Harness::new(0);
     fs::remove_dir(harness.find(1).path).unwrap();
@@ -265,6 +276,15 @@ fn create_dir(root: &Path, name: &str) -> PathBuf {
     dir
 }
 
+/// Cleans up as a node does that starts after `delay`.
+fn clean_up_after(delay: Duration, root: &Path) {
+    let own_dir = tempfile::tempdir().unwrap();
+    let handle = File::open(own_dir.path()).unwrap();
+    let created_at = handle.metadata().unwrap().modified().unwrap();
+    handle.set_modified(created_at + delay).unwrap();
+    remove_abandoned(root, own_dir.path());
+}
+
 #[test]
 fn directory_is_removed_only_if_it_is_old_and_unlocked() {
     let root = tempfile::tempdir().unwrap();
@@ -272,7 +292,7 @@ fn directory_is_removed_only_if_it_is_old_and_unlocked() {
     let running = create_dir(root, "glomers-node-00000000000000aa");
     let lock = File::open(&running).unwrap();
     lock.try_lock().unwrap();
-    let kept = [running.clone(), create_dir(root, "glomers-node-notes")];
+    let kept = [running, create_dir(root, "glomers-node-notes")];
     let abandoned = [
         "glomers-node-00000000000000bb",
         "glomers-node-00000000000000cc.replacement",
@@ -280,10 +300,9 @@ fn directory_is_removed_only_if_it_is_old_and_unlocked() {
     ]
     .map(|name| create_dir(root, name));
 
-    let now = last_change(root).unwrap();
-    remove_abandoned(root, &running, now + MAX_AGE / 2);
+    clean_up_after(MAX_AGE / 2, root);
     assert!(abandoned.iter().all(|dir| dir.exists()));
-    remove_abandoned(root, &running, now + 2 * MAX_AGE);
+    clean_up_after(2 * MAX_AGE, root);
     assert!(abandoned.iter().all(|dir| !dir.exists()));
     assert!(kept.iter().all(|dir| dir.exists()));
 }
@@ -295,7 +314,7 @@ fn link_is_neither_used_nor_followed_by_the_cleanup() {
     let link = harness.find(1).path;
     fs::remove_dir(&link).unwrap();
     std::os::unix::fs::symlink(target.path(), &link).unwrap();
-    remove_abandoned(harness.root.path(), target.path(), Duration::MAX);
+    clean_up_after(2 * MAX_AGE, harness.root.path());
     assert!(link.exists());
     assert_eq!(harness.find(2).lifetime, Lifetime::Replacement);
 }

@@ -32,8 +32,8 @@ pub(super) const ADVICE: &str = "Outside of Maelstrom and Eddy, give it one: wit
 /// output of a pipe could show that request on a busy machine. More could delay a test's first reply.
 const PIPE_GRACE: Duration = Duration::from_millis(50);
 
-/// How long a client's request is held. Maelstrom's clients give up after 5 s, and it ignores a node
-/// for good that replies later. A shorter wait would refuse the first requests on a slow network.
+/// How long a client's request is held. Maelstrom's clients give up after 5 s. A shorter wait would
+/// refuse the first requests on a slow network.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(4500);
 
 /// The pause after the first attempt of a request to lin-kv. It doubles up to [`MAX_RETRY_INTERVAL`].
@@ -46,6 +46,15 @@ pub(super) enum Interruption {
     /// No harness ends a node's input, so nothing will ever restart this node.
     EndOfInput,
     Failed(io::Error),
+}
+
+impl Interruption {
+    fn into_error(self) -> io::Error {
+        match self {
+            Self::EndOfInput => io::Error::other("the input ended before lin-kv had named it"),
+            Self::Failed(error) => error,
+        }
+    }
 }
 
 impl From<io::Error> for Interruption {
@@ -127,8 +136,9 @@ impl<'a> Search<'a> {
         let stored = match self.call_lin_kv(create).await? {
             Ok(_) => return Ok(token.to_owned()),
             Err(error) if error.code == ErrorCode::PreconditionFailed => {
-                self.call_lin_kv(json!({"type": "read", "key": key}))
-                    .await?
+                // This is a restart, so the node must not fall back to an empty memory.
+                let read = self.call_lin_kv(json!({"type": "read", "key": key})).await;
+                read.map_err(Interruption::into_error)?
             }
             Err(error) => Err(error),
         };

@@ -4,17 +4,14 @@ use broadcast::{Strategy, Windows};
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 
-use glomers::Disks;
+use glomers::Context;
 use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let profiles = [Windows::balanced(), Windows::frugal(), Windows::swift()];
     let cluster = |seed, &windows: &Windows| {
-        Simulation::new(seed).nodes(
-            5,
-            Disks::default().give_to(move |cx| Strategy::Hardened.node(cx, windows)),
-        )
+        Simulation::new(seed).nodes(5, move |cx: &Context| Strategy::Hardened.node(cx, windows))
     };
     let load = |_: &_| Load::of(workload::Broadcast);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &profiles, cluster, load);

@@ -34,6 +34,7 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
+use test_support::durability::without_disk;
 use tokio::time::sleep;
 
 use delivery::DeliveryTimes;
@@ -177,7 +178,7 @@ fn cluster(node_count: usize) -> Simulation {
     Simulation::new(Seed(0))
         .nodes(node_count, |cx: &Context| {
             // The batching windows limit how long a node may delay a value.
-            Strategy::Hardened.node(cx, Windows::balanced())
+            Strategy::Hardened.node(without_disk(cx), Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))
 }

@@ -15,6 +15,7 @@ use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context, TestNode};
 use kafka::{Settings, Strategy};
 use serde_json::{Value, json};
+use test_support::durability::without_disk;
 
 use super::{Outcomes, analysis, load, requests};
 
@@ -23,7 +24,7 @@ use super::{Outcomes, analysis, load, requests};
 fn cluster(seed: Seed, nodes: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| {
-            strategy.node(cx, Settings::default())
+            strategy.node(without_disk(cx), Settings::default())
         })
         .latency(Latency::constant(ms(1)))
 }

@@ -68,7 +68,7 @@ fn cluster_of_release_0_2_0_keeps_its_data() {
 
 /// That release did not store the list of nodes, but its cluster ID names the founders.
 #[test]
-fn log_of_release_0_2_0_is_refused_without_its_founders() {
+fn log_of_release_0_2_0_is_refused_unless_its_founders_are_a_quorum() {
     let log = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.2.0/n0/raft.log");
     let start_node = move |cx: &Context| {
         let disks = Disks::default();
@@ -76,13 +76,15 @@ fn log_of_release_0_2_0_is_refused_without_its_founders() {
         disks.damage("n0", |bytes| *bytes = std::fs::read(&log).unwrap());
         make_node(cx)
     };
-    let error = TestNode::in_cluster("n0", &["n0"], start_node)
-        .err()
-        .unwrap();
-    assert!(
-        error.text.contains("belongs to a cluster with n"),
-        "{error}"
-    );
+    for nodes in [&["n0"][..], &["n0", "n1", "n2", "n3", "n4", "n5"]] {
+        let error = TestNode::in_cluster("n0", nodes, start_node.clone())
+            .err()
+            .unwrap();
+        assert!(
+            error.text.contains("belongs to a cluster with [n"),
+            "{error}"
+        );
+    }
 }
 
 #[test]

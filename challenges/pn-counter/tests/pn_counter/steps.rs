@@ -15,12 +15,15 @@ use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{ROUND, Strategy};
+use test_support::durability::without_disk;
 
 use crate::load;
 
 fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
-        .nodes(node_count, move |cx: &Context| strategy.node(cx, ROUND))
+        .nodes(node_count, move |cx: &Context| {
+            strategy.node(without_disk(cx), ROUND)
+        })
         .latency(Latency::constant(ms(100)))
 }
 

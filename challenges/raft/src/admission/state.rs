@@ -2,7 +2,7 @@
 //! cluster before it can vote or acknowledge entries. The reason is that the server might have lost an earlier disk,
 //! and so might have forgotten its earlier votes and acknowledgments.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use glomers::NodeId;
@@ -62,10 +62,10 @@ pub enum Status {
 
 impl AdmissionState {
     /// Returns the servers that the cluster's ID names.
-    pub(crate) fn known_members(&self) -> Vec<&str> {
+    pub(crate) fn known_members(&self) -> BTreeSet<&str> {
         match &self.status {
             Status::Member { founders, .. } => cluster_id::members(founders).collect(),
-            Status::New | Status::Recovering => Vec::new(),
+            Status::New | Status::Recovering => BTreeSet::new(),
         }
     }
 

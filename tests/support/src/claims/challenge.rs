@@ -150,7 +150,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Creates a step whose nodes are created by `make_node`.
+    /// Creates a step that is not a value of `--strategy`.
     pub fn new<N: IntoNode + 'static>(name: &str, make_node: fn(&Context) -> N) -> Self {
         Self {
             name: name.to_owned(),

@@ -64,7 +64,9 @@ pub(crate) fn open_files(dir: Option<&Path>, simulated: NodeFiles) -> Rc<dyn Fil
     match dir {
         #[cfg(unix)]
         Some(dir) => Rc::new(Directory::new(dir)),
-        _ => Rc::new(simulated),
+        #[cfg(not(unix))]
+        Some(_) => panic!("the archive's files need Unix"),
+        None => Rc::new(simulated),
     }
 }
 
