@@ -31,7 +31,7 @@ mod worker;
 pub(crate) use challenge::Challenge;
 pub(crate) use choice::{HarnessChoice, RunPreferences};
 pub(crate) use job::Job;
-pub(crate) use maelstrom::with_installed_launcher;
+pub(crate) use maelstrom::{DataDir, with_installed_launcher};
 pub(crate) use purpose::{Purpose, Storage};
 pub use reference::{are_correct_in_process, failed_partition_run, reference_runs};
 use seeds::SeedList;

@@ -5,11 +5,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use eddy_harness::tools::text::shell_quote;
 
-/// Runtime libraries name these variables, and they differ between shells without tuning a node.
+/// Runtime libraries name these variables, and they differ between shells without tuning a node. The shell's
+/// `EDDY_DATA_DIR` never reaches a node.
 #[rustfmt::skip]
 const SHELL_VARIABLES: &[&str] = &[
-    "_", "COLORTERM", "COLUMNS", "HOME", "HOSTNAME", "LANG", "LINES", "NO_COLOR", "OLDPWD", "PATH", "PWD",
-    "RUST_BACKTRACE", "SHELL", "SHLVL", "TERM", "TMPDIR", "USER",
+    "_", "COLORTERM", "COLUMNS", "EDDY_DATA_DIR", "HOME", "HOSTNAME", "LANG", "LINES", "NO_COLOR", "OLDPWD", "PATH",
+    "PWD", "RUST_BACKTRACE", "SHELL", "SHLVL", "TERM", "TMPDIR", "USER",
 ];
 
 /// Returns a word `NAME=HASH` for each variable that is set and that the program mentions. Stores get shared and a

@@ -120,6 +120,7 @@ impl TestDirectory {
             .env("PATH", self.path("bin"))
             .env("MAELSTROM", maelstrom)
             .env_remove("MAELSTROM_SKIP_CHECKS")
+            .env_remove("EDDY_DATA_DIR")
             .output()
             .unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -797,6 +798,47 @@ fi
         assert!(command.starts_with("EDDY_DATA_DIR=$(mktemp -d) "));
     }
     assert!(read(3, "node-data/n0").is_err());
+}
+
+#[test]
+fn data_directory_of_the_shell_reaches_neither_maelstrom_nor_its_printed_commands() {
+    let dir = TestDirectory::new();
+    let start = r#"#!/bin/sh
+echo "${EDDY_DATA_DIR-unset}" >> "${0%/*}/directories"
+if [ "$3" = unknown ]; then
+    echo 'Failed to validate "--nemesis unknown": Must be one of kill, partition'; exit 254
+fi
+"#;
+    dir.write_script("maelstrom", &format!("{start}{FAKE_MAELSTROM}"));
+    dir.write_script("node", "#!/bin/sh\n# Reads $EDDY_DATA_DIR.\n");
+    let env = find_program(&["env"]).unwrap();
+    symlink(&env, dir.path("bin/env")).unwrap();
+    symlink(env!("CARGO_BIN_EXE_eddy"), dir.path("bin/eddy")).unwrap();
+    let in_shell = |command: &str| dir.run(&env, &format!("EDDY_DATA_DIR=stale {command}"));
+    let read = |path: &str| fs::read_to_string(dir.path(path)).unwrap();
+    let launcher = dir.path("maelstrom").canonicalize().unwrap();
+    let printed = format!("replay: env -u EDDY_DATA_DIR {} test ", launcher.display());
+
+    // These two runs were made without the variable, and the first also without Eddy.
+    assert_output(in_shell("eddy analyze recorded"), 1, &[&printed]);
+    dir.eddy("suite 3b --bin ./node");
+    assert_output(in_shell("eddy analyze"), 1, &[&printed]);
+    let stamp = read("store/latest/program-stamp.txt");
+
+    assert_output(in_shell("eddy suite 3b --bin ./node"), 1, &[&printed]);
+    assert_output(in_shell("eddy analyze"), 1, &[&printed]);
+    assert_eq!(read("store/latest/program-stamp.txt"), stamp);
+    assert_eq!(read("directories"), "unset\nunset\n");
+
+    // Eddy first asks Maelstrom whether it has this fault.
+    in_shell("eddy suite 3b --bin ./node --bench maelstrom -- --nemesis kill");
+    let directories = read("directories");
+    let [_, _, "unset", for_kills] = Vec::from_iter(directories.lines())[..] else {
+        panic!("{directories}");
+    };
+    assert!(for_kills.contains("/.node-data-"), "{for_kills}");
+    let printed = "replay: EDDY_DATA_DIR=$(mktemp -d) ";
+    assert_output(in_shell("eddy analyze"), 1, &[printed]);
 }
 
 #[test]

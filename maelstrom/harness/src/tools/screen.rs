@@ -155,7 +155,7 @@ fn command_start(line: &str) -> Option<usize> {
 
 /// Returns whether `text` is a `maelstrom test` command, which may begin with a path, with Java or with a variable.
 fn is_maelstrom_command(text: &str) -> bool {
-    let starts = ["/", "'/", "java ", "maelstrom ", "EDDY_DATA_DIR="];
+    let starts = ["/", "'/", "java ", "maelstrom ", "EDDY_DATA_DIR=", "env "];
     starts.iter().any(|start| text.starts_with(start)) && text.contains(" test -")
 }
 
@@ -205,6 +205,7 @@ mod tests {
         for command in [
             "  /opt/maelstrom test -w echo --bin node",
             "replay: java -jar maelstrom.jar test -w echo",
+            "replay: env -u EDDY_DATA_DIR maelstrom test -w echo",
         ] {
             assert_eq!(wrap(command, 12), command);
         }

@@ -8,7 +8,7 @@ use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
 use crate::history::{self, History};
-use crate::scheduler::with_installed_launcher;
+use crate::scheduler::{DataDir, with_installed_launcher};
 use crate::stored::{Source, find_runs, read_record};
 use crate::workload::{AnyWorkload, Settings};
 
@@ -64,6 +64,15 @@ impl Input {
         };
         if let Some(record) = &mut record {
             record.command = record.command.take().map(with_installed_launcher);
+            if source_run
+                .as_ref()
+                .is_some_and(RunDirectory::has_maelstrom_files)
+            {
+                record.command = record
+                    .command
+                    .take()
+                    .map(DataDir::remove_inherited_from_command);
+            }
         }
         if let Some(run) = &run
             && !run.has_history()

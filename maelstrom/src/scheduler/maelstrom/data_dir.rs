@@ -2,6 +2,9 @@
 //!
 //! Maelstrom starts every node with the same arguments and environment, so all nodes get the same directory. On Eddy,
 //! each has its own. A program may rely on that, so only a test with kills sets the variable.
+//!
+//! Maelstrom never inherits the variable from the user's shell, because each test would then start with the data of the
+//! test before it.
 
 use std::fs;
 use std::path::Path;
@@ -39,6 +42,25 @@ impl DataDir {
     /// Returns a shell command that gets a new data directory each time it runs.
     pub(super) fn add_to_command(command_line: &str) -> String {
         format!("{VARIABLE}=$(mktemp -d) {command_line}")
+    }
+
+    /// Keeps the shell's data directory from the nodes that `maelstrom` starts.
+    pub(super) fn remove_inherited(maelstrom: &mut Command) {
+        maelstrom.env_remove(VARIABLE);
+    }
+
+    /// Returns a shell command that starts Maelstrom without the shell's data directory. The command is unchanged if
+    /// the shell has none, or if the command already sets or removes the variable.
+    pub(crate) fn remove_inherited_from_command(command_line: String) -> String {
+        let removal = format!("env -u {VARIABLE} ");
+        let is_inherited = std::env::var_os(VARIABLE).is_some()
+            && !command_line.starts_with(&removal)
+            && !command_line.starts_with(&format!("{VARIABLE}="));
+        if is_inherited {
+            removal + &command_line
+        } else {
+            command_line
+        }
     }
 
     /// Moves the directory into the finished run.

@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 use eddy_harness::cluster::host::{Cancellation, is_executable};
 use eddy_harness::tools::text::list;
 
+use super::DataDir;
 use super::launcher::{self, is_jar};
 use super::process::run_to_completion;
 use crate::programs::expand_home;
@@ -255,13 +256,16 @@ impl Maelstrom {
 
     /// Returns the command that starts Maelstrom, without arguments.
     pub(super) fn command(&self) -> Command {
-        if !is_jar(&self.launcher) {
-            return Command::new(&self.launcher);
-        }
-        let mut java = Command::new("java");
-        java.args(["-Djava.awt.headless=true", "-jar"])
-            .arg(&self.launcher);
-        java
+        let mut command = if is_jar(&self.launcher) {
+            let mut java = Command::new("java");
+            java.args(["-Djava.awt.headless=true", "-jar"])
+                .arg(&self.launcher);
+            java
+        } else {
+            Command::new(&self.launcher)
+        };
+        DataDir::remove_inherited(&mut command);
+        command
     }
 }
 

@@ -48,7 +48,7 @@ use crate::stored::{
     Analysis, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, Source, StoredRun, find_runs,
 };
 
-pub(super) use data_dir::DataDir;
+pub(crate) use data_dir::DataDir;
 pub(super) use estimate::{Estimate, format_roughly, total_s};
 pub(super) use faults::{is_installed_fault, is_released_fault};
 pub(super) use installation::{Maelstrom, Origin};
@@ -172,7 +172,7 @@ impl Maelstrom {
         Ok(if DataDir::is_needed(&spec.config) {
             DataDir::add_to_command(&line)
         } else {
-            line
+            DataDir::remove_inherited_from_command(line)
         })
     }
 
