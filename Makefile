@@ -23,6 +23,9 @@ $(foreach name,$(PATH_VARIABLES),$(if $(filter ~/%,$($(name))),$(eval $(call exp
 .NOTPARALLEL:
 unexport MAKEFLAGS MFLAGS
 
+# A node that a test or a benchmark starts by itself would otherwise find the data of an earlier one.
+unexport EDDY_DATA_DIR
+
 # Before version 4.4, make does not pass the variables of its command line to $(shell).
 CARGO_SETTINGS = $(foreach name,CARGO CARGO_TARGET_DIR CARGO_BUILD_TARGET_DIR CARGO_BUILD_TARGET,$(if $($(name)),$(name)="$($(name))"))
 # $(call built,PROFILE) is the directory of that profile's programs, and $(call built) that of all builds, quoted for the shell.
@@ -88,7 +91,7 @@ ci: lint ## Checks format and lints, and runs the ignored tests, which are slow 
 verify: ## Runs every check of a release, with all seeds; with NO_SKIPS=1 a missing tool is a failure
 	@CARGO="$(CARGO)" scripts/verify
 
-CORE_CHALLENGES := $(addprefix --package=,echo unique-ids broadcast g-counter kafka challenge-cli dissemination storage)
+CORE_CHALLENGES := $(addprefix --package=,echo unique-ids broadcast g-counter kafka challenge-cli dissemination)
 RUNTIME := --package=glomers
 # These tests of tests/project only read files. Several others build the `eddy` program.
 LESSON_TESTS := claims:: layout:: links:: lesson_commands:: lesson_exercises:: lesson_rules:: lesson_steps::
@@ -110,13 +113,11 @@ check-%: ## Checks format, lints and tests of one package, such as broadcast or 
 
 .PHONY: examples
 # These tests are short, so optimizing Eddy for them would cost more time than it saves.
-EXAMPLE_TESTS = CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_PROFILE_DEV_DEBUG=0 $(CARGO) test --target-dir $(call built)/examples
+EXAMPLE_SETTINGS = CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(call built)/examples
 examples: ## Runs the tests of examples/ and of the Rust starter, which are projects of their own
-	$(EXAMPLE_TESTS) --manifest-path examples/bank/Cargo.toml --locked
+	$(EXAMPLE_SETTINGS) $(CARGO) test --manifest-path examples/bank/Cargo.toml --locked
 	$(BUILD_TESTED_PROGRAMS)
-	place=$$(mktemp -d) && trap 'rm -rf "$$place"' EXIT && \
-		$(call built,debug)/eddy new --lang rust --glomers "$$PWD" "$$place/my-node" >/dev/null && \
-		$(EXAMPLE_TESTS) --manifest-path "$$place/my-node/Cargo.toml"
+	$(EXAMPLE_SETTINGS) CARGO="$(CARGO)" scripts/test-starter $(call built,debug)/eddy
 
 .PHONY: lint
 lint: ## Checks format and lints

@@ -1,4 +1,4 @@
-//! Generates the Rust starter project: a crate that contains a node, a simulation test and a `suites.toml` file.
+//! Generates the Rust starter project: a crate that contains a node, its tests and a `suites.toml` file.
 
 use std::path::{Path, PathBuf};
 
@@ -60,7 +60,7 @@ impl Source {
     }
 
     /// Returns instructions for opening the documentation of `eddy-harness`. A plain `cargo doc` skips that crate,
-    /// because it is only a dev-dependency.
+    /// because it is an optional dependency.
     fn documentation_instructions(&self) -> String {
         let command = "cargo doc --open -p eddy-harness --no-deps";
         match self {
@@ -98,7 +98,11 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
                 "cargo doc --open -p glomers --no-deps",
                 "open the documentation of the node API",
             ),
-            ("cargo test", "test the node in a simulated cluster"),
+            ("cargo test", "send one node a message, and check the reply"),
+            (
+                "cargo test --features simulation",
+                "also test it in a simulated cluster",
+            ),
             ("cargo clippy", "find a borrow that is held across an await"),
         ],
     }
@@ -147,11 +151,8 @@ mod tests {
             let files = starter(Path::new("my-node"), &source).files;
             let (_, manifest) = files.last().expect("the manifest is the last file");
             let manifest: toml::Table = toml::from_str(manifest).unwrap();
-            let crates = [
-                ("dependencies", "glomers"),
-                ("dev-dependencies", "eddy-harness"),
-            ];
-            let locations = crates.map(|(group, name)| manifest[group][name][key].as_str());
+            let locations = ["glomers", "eddy-harness"]
+                .map(|name| manifest["dependencies"][name][key].as_str());
             assert_eq!(locations, expected_locations.map(Some));
         }
     }

@@ -52,3 +52,11 @@ impl Node for MyNode {
     /// `loop { cx.sleep(Duration::from_millis(500)).await; /* gossip */ }`
     async fn background(&self, _cx: &Context) {}
 }
+
+/// `cargo test` runs this test of one node. `cargo test --features simulation` also tests a whole cluster.
+#[test]
+fn echo_is_returned() {
+    let mut node = glomers::TestNode::start(MyNode::new);
+    let reply = node.call(json!({"type": "echo", "echo": 1}));
+    assert_eq!(reply, json!({"type": "echo_ok", "echo": 1}));
+}

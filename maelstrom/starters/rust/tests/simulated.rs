@@ -1,5 +1,7 @@
-//! Tests the node in a simulated cluster, in virtual time. The test is repeated with several random seeds. To try more
-//! seeds, run `EDDY_SEEDS=1000 cargo test --release`.
+//! Tests the node in a simulated cluster, in virtual time. Run it with `cargo test --features simulation`.
+//!
+//! The test is repeated with several random seeds. To try more seeds, run
+//! `EDDY_SEEDS=1000 cargo test --features simulation --release`.
 //!
 //! The following command opens the documentation of the test API:
 //! @DOCUMENTATION@

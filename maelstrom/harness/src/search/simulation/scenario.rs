@@ -231,11 +231,21 @@ fn program_name(executable: &Path) -> String {
 
 /// Returns the Cargo command that runs the test binary `program`.
 fn cargo_command(package: &str, program: &str) -> String {
-    if is_integration_test(program) {
-        format!("cargo test -q -p {package} --test {program}")
-    } else {
-        format!("cargo test -q -p {package}")
+    let mut command = format!("cargo test -q -p {package}");
+    if is_harness_optional() {
+        command += " --all-features";
     }
+    if is_integration_test(program) {
+        command += &format!(" --test {program}");
+    }
+    command
+}
+
+/// Returns whether the package has the harness only with a feature, as the Rust starter does.
+fn is_harness_optional() -> bool {
+    let package_dir = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
+    std::fs::read_to_string(Path::new(&package_dir).join("Cargo.toml"))
+        .is_ok_and(|manifest| manifest.contains("dep:eddy-harness"))
 }
 
 fn heading_for(package: String, program: &str) -> String {
