@@ -152,10 +152,10 @@ pub(super) async fn propose(cx: &Context, proposal: &Proposal) -> Result<Leaders
     .await
 }
 
-/// Stores a record in lin-kv, unless lin-kv has the same or a later one.
+/// Stores a record in lin-kv, unless lin-kv has a later one.
 pub(super) async fn restore(cx: &Context, shard: usize, record: &Leadership) -> Result<()> {
     let latest = |stored: Option<Leadership>| match stored {
-        Some(stored) if stored.version >= record.version => stored,
+        Some(stored) if stored.version > record.version => stored,
         _ => record.clone(),
     };
     cx.lin_kv().update(key_of(shard), latest).await.map(drop)

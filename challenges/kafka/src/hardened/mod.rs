@@ -20,6 +20,7 @@
 //! | lost disk | The node is a new member. | `register` in `registration.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
 //! | | Each leader drops the old member, and lets the new one join. | `review_in_sync` in `broker/membership.rs` |
+//! | wrong directory | A restarted node asks lin-kv and its peers what they have seen of its disk. | `admit` in `registration.rs` |
 //! | slow node | A peer lags if it is much slower than a quorum. | `review_peers` in `broker/detector.rs` |
 //! | takeover | An in-sync follower proposes itself as the leader. | `take_over` in `broker/membership.rs` |
 //! | | lin-kv accepts only one proposal for each version. | `propose` in `leadership.rs` |
@@ -41,6 +42,7 @@
 //! | tail | The entries above the high-water mark. A takeover may truncate them. |
 //! | incarnation | One run of a node's process. Incarnations are numbered from 1, and 0 means "not known yet". |
 //! | member | A node with one of its disks. A node that has lost its disk is a different member. |
+//! | mark, witness | The state of a disk when its node sent a batch, and a peer that has stored such a mark. |
 //! | in-sync replica | A member that must store each entry before it is committed. Only such a member can become leader. |
 //! | leadership record | The value in lin-kv that names a shard's leader and its in-sync replicas. |
 //! | version, epoch | The number of changes to a leadership record, and the number of changes of its leader. |
@@ -66,7 +68,7 @@
 //! 4. `shard`: replication, on the leader and on the followers;
 //! 5. `link`, `window` and `congestion`: batching, round trips, and the limits on data in flight;
 //! 6. `broker`: the state machine that combines one node's shards with its links to other nodes;
-//! 7. `records` and `registration`: what a node stores, and how it learns who it is;
+//! 7. `records`, `witness` and `registration`: what a node stores, and how it learns who it is;
 //! 8. this file: the node's I/O.
 
 pub(crate) mod broker;
@@ -83,6 +85,7 @@ pub(crate) mod shard;
 mod throttle;
 pub(crate) mod window;
 pub(crate) mod wire;
+mod witness;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -98,9 +101,10 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Payload;
 use crate::hardened::records::Record;
-use crate::hardened::registration::{DiskHistory, PeerDisk, Registration};
+use crate::hardened::registration::{Registrar, Registration};
 use crate::hardened::throttle::Throttle;
 use crate::hardened::wire::Batch;
+use crate::hardened::witness::Testimony;
 
 /// How long a write waits for the key's leader to become reachable. After that, the write is withdrawn.
 const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
@@ -132,6 +136,12 @@ pub(crate) enum Request {
     },
     /// A message from another node.
     Batch(Box<Batch>),
+    /// A restarted peer asks what this node has seen of its disk.
+    Restarted {
+        token: u32,
+    },
+    /// The answer to that.
+    Testimony(Testimony),
 }
 
 /// The replies to clients.
@@ -154,15 +164,16 @@ pub(crate) enum Reply {
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Message<'a> {
     Batch(&'a Batch),
+    Restarted { token: u32 },
+    Testimony(Testimony),
 }
 
 /// A node of the cluster. It performs the I/O for its broker.
 pub(crate) struct Kafka {
     broker: RefCell<Broker>,
-    /// What the disk held when the node started.
-    disk_history: DiskHistory,
-    /// For each peer, the `member_since` of its latest stored disk.
-    stored_peers: RefCell<BTreeMap<usize, u64>>,
+    registrar: Registrar,
+    /// How many changes to its shards this incarnation has stored.
+    change_count: Cell<u64>,
     /// Notified when the broker has started.
     start_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
@@ -187,17 +198,11 @@ impl Kafka {
             .expect("the node list contains this node");
         let mut broker = Broker::new(own_index, nodes.len(), settings);
         let is_single_node = nodes.len() == 1;
-        let disk_history = records::recover(cx, &mut broker)?;
+        let registrar = records::recover(cx, &mut broker)?;
         let node = Self {
             broker: RefCell::new(broker),
-            stored_peers: RefCell::new(
-                disk_history
-                    .peers
-                    .iter()
-                    .map(|(node, disk)| (*node, disk.member_since))
-                    .collect(),
-            ),
-            disk_history,
+            registrar,
+            change_count: Cell::new(0),
             start_signal: Notify::new(),
             timer_signal: Notify::new(),
             timer_deadline: Cell::new(None),
@@ -206,11 +211,7 @@ impl Kafka {
         };
         if is_single_node {
             // Without peers, the disk alone can number the incarnations.
-            let last = node.disk_history.last_registration;
-            node.start_broker(
-                last.map_or(Registration::with_new_disk(1), Registration::restarted),
-                cx,
-            );
+            node.start_broker(node.registrar.next_on_disk(), cx);
         }
         Ok(node)
     }
@@ -224,11 +225,27 @@ impl Kafka {
         Ok(Reply::SendOk { offset: offsets[0] })
     }
 
+    async fn poll(&self, offsets: &BTreeMap<Rc<str>, u64>) -> Result<Reply> {
+        timeout(LEADER_WAIT_TIMEOUT, self.registrar.wait_for_own_disk())
+            .await
+            .map_err(|_| {
+                Error::temporarily_unavailable(
+                    "this node has just started, and does not know yet whether its data is from this cluster",
+                )
+            })?;
+        let msgs = self.broker.borrow().poll(offsets);
+        Ok(Reply::PollOk { msgs })
+    }
+
     async fn commit_offsets(&self, offsets: BTreeMap<Rc<str>, u64>, cx: &Context) -> Result<Reply> {
-        // An offset that is not above the committed one changes nothing, so it needs no entry.
+        // An offset that is not above the committed one changes nothing, so it needs no entry. Until the broker has
+        // started, its offsets may be those of another cluster.
         let entries = offsets
             .into_iter()
-            .filter(|(key, offset)| self.broker.borrow().committed_offset(key) < Some(*offset))
+            .filter(|(key, offset)| {
+                let broker = self.broker.borrow();
+                !broker.is_started() || broker.committed_offset(key) < Some(*offset)
+            })
             .map(|(key, offset)| (key, Payload::Consumed(offset)))
             .collect();
         // The error is never definite, because other shards may have stored their keys. Besides, Maelstrom's client
@@ -319,11 +336,15 @@ impl Kafka {
         let now = Instant::now();
         for change in broker.take_changes() {
             cx.store(&Record::Shard(change));
+            self.change_count.update(|count| count + 1);
         }
         for (node, mut batch) in broker.take_due_batches(now) {
+            if !self.registrar.may_talk_to(node) {
+                continue;
+            }
             // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
             batch.word = cx.is_watched().then(|| batch.describe());
-            batch.disk = Some(self.disk_history.id);
+            batch.disk = Some((self.registrar.disk_id(), self.change_count.get()));
             cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
         for event in broker.take_events() {
@@ -342,12 +363,13 @@ impl Kafka {
         }
     }
 
-    /// Waits until the other nodes are running. Then registers this incarnation and starts the broker.
+    /// Registers this incarnation and starts the broker.
     async fn start(&self, cx: &Context) {
-        cx.wait_for_cluster().await;
         let records = self.broker.borrow().records();
+        // With fewer peers, this node could commit nothing anyway. More may be down for good.
+        let min_witnesses = self.broker.borrow().min_in_sync() - 1;
         let registration = loop {
-            match registration::register(cx, &self.disk_history, &records).await {
+            match self.registrar.register(cx, &records, min_witnesses).await {
                 Ok(registration) => break registration,
                 Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
             }
@@ -411,27 +433,20 @@ impl Kafka {
         }
     }
 
-    /// Stores which disk the sender of a batch has, if that is news.
-    fn store_peer_disk(&self, sender: usize, batch: &Batch, cx: &Context) {
-        let member_since = batch.member_since();
-        let mut stored_peers = self.stored_peers.borrow_mut();
-        let stored_since = stored_peers.entry(sender).or_default();
-        if let Some(id) = batch.disk
-            && member_since > *stored_since
-        {
-            *stored_since = member_since;
-            cx.store(&Record::Peer(sender, PeerDisk { id, member_since }));
-        }
-    }
-
     async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
-        self.wait_for_start().await;
-        let sender = cx
-            .nodes()
-            .iter()
-            .position(|node| **node == *cx.sender())
-            .ok_or_else(|| Error::abort("only brokers send batches"))?;
-        self.store_peer_disk(sender, &batch, cx);
+        // A node with an old disk may wait for a long time, in which the sender may be given another directory.
+        if self.registrar.has_new_disk() {
+            self.wait_for_start().await;
+        }
+        let sender = sender_index(cx)?;
+        if !self.broker.borrow().is_started() || !self.registrar.may_talk_to(sender) {
+            return Ok(());
+        }
+        if let Some(mark) = batch.disk_mark()
+            && self.registrar.remember(sender, mark)
+        {
+            cx.store(&Record::Peer(sender, mark));
+        }
         self.update_broker(cx, |broker| broker.receive(sender, batch, Instant::now()));
         Ok(())
     }
@@ -446,13 +461,22 @@ impl Node for Kafka {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let reply = match request {
             Request::Send { key, msg } => self.send(key, msg, cx).await?,
-            Request::Poll { offsets } => Reply::PollOk {
-                msgs: self.broker.borrow().poll(&offsets),
-            },
+            Request::Poll { offsets } => self.poll(&offsets).await?,
             Request::CommitOffsets { offsets } => self.commit_offsets(offsets, cx).await?,
             Request::ListCommittedOffsets { keys } => self.list_committed_offsets(keys, cx).await?,
             Request::Batch(batch) => {
                 self.receive(*batch, cx).await?;
+                return Ok(None);
+            }
+            Request::Restarted { token } => {
+                if let Some(testimony) = self.registrar.testify(sender_index(cx)?, token) {
+                    cx.send(cx.sender(), &Message::Testimony(testimony));
+                }
+                return Ok(None);
+            }
+            Request::Testimony(testimony) => {
+                self.registrar
+                    .on_testimony(cx, sender_index(cx)?, testimony);
                 return Ok(None);
             }
         };
@@ -463,9 +487,21 @@ impl Node for Kafka {
         if cx.peers().is_empty() {
             return;
         }
-        self.start(cx).await;
-        tokio::join!(biased; self.run_timers(cx), self.run_proposals(cx));
+        cx.wait_for_cluster().await;
+        let run_broker = async {
+            self.start(cx).await;
+            tokio::join!(biased; self.run_timers(cx), self.run_proposals(cx));
+        };
+        tokio::join!(biased; run_broker, self.registrar.ask_witnesses(cx));
     }
+}
+
+/// Returns the index of the node that sent the current message.
+fn sender_index(cx: &Context) -> Result<usize> {
+    cx.nodes()
+        .iter()
+        .position(|node| **node == *cx.sender())
+        .ok_or_else(|| Error::abort("only brokers send this type of message"))
 }
 
 /// Waits for the offsets of several requests.

@@ -9,10 +9,11 @@ use glomers::disk::Lifetime;
 use glomers::prelude::*;
 
 use crate::hardened::broker::Broker;
-use crate::hardened::registration::{DiskHistory, PeerDisk, Registration};
+use crate::hardened::registration::{Registrar, Registration};
 use crate::hardened::shard::ShardChange;
+use crate::hardened::witness::{DiskHistory, DiskMark};
 
-/// The version of the stored records. It must change whenever the JSON form of a [`Record`] does.
+/// The version of the stored records. It must change whenever an older log can no longer be read as [`Record`]s.
 const FORMAT_VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
@@ -20,38 +21,45 @@ const FORMAT_VERSION: u32 = 1;
 pub(super) enum Record {
     /// The [ID](DiskHistory::id) of the disk. This is the first record.
     Disk(u32),
+    /// The random number with which an incarnation is about to register.
+    Token(u32),
     /// The start of an incarnation.
     Registration(Registration),
-    /// The index of a peer, and its latest disk.
-    Peer(usize, PeerDisk),
+    /// The index of a peer, and the latest mark of its disk.
+    Peer(usize, DiskMark),
     Shard(ShardChange),
 }
 
 /// Restores the shards of `broker` from the node's disk. A new disk gets an ID.
-pub(super) fn recover(cx: &Context, broker: &mut Broker) -> Result<DiskHistory> {
+pub(super) fn recover(cx: &Context, broker: &mut Broker) -> Result<Registrar> {
     let mut stored_id = None;
-    let mut last_registration = None;
-    let mut peers = BTreeMap::new();
+    let mut history = DiskHistory::default();
+    let mut marks = BTreeMap::new();
     let disk = cx.open_journal("kafka", FORMAT_VERSION, |record| match record {
         Record::Disk(id) => stored_id = Some(id),
-        Record::Registration(registration) => last_registration = Some(registration),
-        Record::Peer(node, disk) => _ = peers.insert(node, disk),
-        Record::Shard(change) => broker.replay(change),
+        Record::Token(token) => history.tokens.push(token),
+        Record::Registration(registration) => {
+            history.member_since = Some(registration.member_since);
+            history.changes.insert(registration.incarnation, 0);
+        }
+        Record::Peer(node, mark) => _ = marks.insert(node, mark),
+        Record::Shard(change) => {
+            let incarnation = history.last_incarnation();
+            *history.changes.entry(incarnation).or_default() += 1;
+            broker.replay(change);
+        }
     })?;
-    if cx.peers().is_empty() && stored_id.is_none() && disk.lifetime == Lifetime::Replacement {
+    history.is_new = stored_id.is_none();
+    if cx.peers().is_empty() && history.is_new && disk.lifetime == Lifetime::Replacement {
         return Err(Error::crash(
             "this node has lost its data directory, and its cluster has no other node: refusing to start, since \
              offsets would be reused",
         ));
     }
-    let id = stored_id.unwrap_or_else(|| {
+    history.id = stored_id.unwrap_or_else(|| {
         let id = cx.rng().random();
         cx.store(&Record::Disk(id));
         id
     });
-    Ok(DiskHistory {
-        id,
-        last_registration,
-        peers,
-    })
+    Ok(Registrar::new(cx, history, disk.name, marks))
 }

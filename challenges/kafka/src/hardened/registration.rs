@@ -1,16 +1,30 @@
-//! Registers a starting node in lin-kv, which numbers its incarnations and remembers its disk.
+//! Admits a starting node to its cluster, and registers it in lin-kv, which numbers its incarnations.
+//!
+//! There is one rule: **a disk must be empty, or contain everything that the cluster has seen of it.** lin-kv has seen each
+//! start of the node, and each peer has seen its [batches](super::witness). The node asks them before it writes to its
+//! disk or to lin-kv, so a refusal leaves no trace.
 //!
 //! lin-kv ends with its test, but a data directory may outlive it. The nodes then *restore* lin-kv from their disks.
 
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
-use serde::de::DeserializeOwned;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 
+use crate::hardened::Message;
 use crate::hardened::leadership::{self, Leadership};
+use crate::hardened::records::Record;
+use crate::hardened::witness::{DiskHistory, DiskMark, Testimony};
 
-/// How often a node asks lin-kv for a peer's progress in a restore.
-const RESTORE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How often a node repeats a question to a peer or to lin-kv. It equals the interval at which a link probes a silent peer.
+const ASK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How much longer a restarted node waits for the other witnesses once it has enough. It equals the smallest lag limit. A
+/// longer time would delay every restart while a peer is down. With a shorter one, more backups would be refused only after
+/// they have registered.
+const WITNESS_WAIT: Duration = Duration::from_millis(600);
 
 /// Who a process is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,139 +53,418 @@ impl Registration {
     }
 }
 
-/// What a node's disk says about its earlier incarnations.
-pub(super) struct DiskHistory {
-    /// A random number. It is durable before the node registers, so a crash at any moment leaves the same member.
-    pub id: u32,
-    pub last_registration: Option<Registration>,
-    /// The latest disk of each peer that this node has heard from, by node index.
-    pub peers: BTreeMap<usize, PeerDisk>,
-}
-
-/// The disk of a peer. Only lin-kv can tell a replaced disk from a node's first, so a restore has to check them.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-pub(super) struct PeerDisk {
-    pub id: u32,
-    pub member_since: u64,
-}
-
 /// A node's entry in lin-kv.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct NodeEntry {
     registration: Registration,
     disk: u32,
-    /// A random number chosen by the latest incarnation. If lin-kv's reply is lost and the node retries, this number
-    /// lets the node recognize its own write, so that it does not register twice.
-    token: u32,
-    /// Whether the disk is older than lin-kv, as it is if a new test reuses a data directory.
+    /// The [token](Registrar::token) of the latest incarnation, or `None` if release 0.3.0 wrote the entry.
+    stored_token: Option<u32>,
+    /// Whether the node has restored its records in this lin-kv, as it does if a new test reuses a data directory.
     predates_lin_kv: bool,
 }
 
-/// Registers a new incarnation of this node. `records` are the leadership records on its disk, by shard. Transient errors
-/// are retried without limit.
-///
-/// # Errors
-///
-/// Returns an error if lin-kv reports a non-transient error. An incarnation may have been registered anyway.
-/// [Stops the node](Context::fail) if a restore finds that a peer has lost its disk.
-pub(super) async fn register(
-    cx: &Context,
-    disk: &DiskHistory,
-    records: &[(usize, Leadership)],
-) -> Result<Registration> {
-    let key = entry_key(cx.id());
-    let token = cx.rng().random();
-    let first_entry = NodeEntry {
-        registration: disk
-            .last_registration
-            .map_or(Registration::with_new_disk(1), Registration::restarted),
-        disk: disk.id,
-        token,
-        predates_lin_kv: disk.last_registration.is_some(),
-    };
-    let next_entry = |entry: Option<NodeEntry>| match entry {
-        None => first_entry,
-        Some(entry) if entry.token == token => entry,
-        Some(entry) => NodeEntry {
-            registration: if entry.disk == disk.id {
-                entry.registration.restarted()
-            } else {
-                Registration::with_new_disk(entry.registration.incarnation + 1)
-            },
+/// Why a node must not use its disk.
+#[derive(Clone, Copy)]
+enum Refusal<'a> {
+    /// lin-kv names a start that the disk does not have.
+    NotLastStart,
+    /// This peer has seen changes that the disk does not have.
+    Behind(&'a str),
+    /// lin-kv is new, and the disks of at least half of the nodes do not go with this one.
+    Outvoted,
+}
+
+/// Decides whether this node may use its disk, and testifies about the disks of its peers.
+pub(super) struct Registrar {
+    disk: DiskHistory,
+    /// What error messages call the disk.
+    disk_name: String,
+    /// A random number for this incarnation. It is on the disk before it is in lin-kv, so after a crash at any moment, the
+    /// disk has the token that lin-kv has. It also lets the node recognize its own write if lin-kv's reply is lost.
+    token: u32,
+    /// The latest mark of each peer that this node has heard from, by node index.
+    marks: RefCell<BTreeMap<usize, DiskMark>>,
+    /// What this node says about itself as a witness. It is `None` until lin-kv has answered.
+    own_testimony: Cell<Option<Testimony>>,
+    /// The latest answer of each peer, by node index.
+    answers: RefCell<BTreeMap<usize, Answer>>,
+    answer_signal: Notify,
+    /// Whether the disk is known to be from this cluster. It may still be a backup, whose messages are merely stale.
+    is_own_disk: Cell<bool>,
+    own_disk_signal: Notify,
+}
+
+/// What a node has concluded from a peer's testimony.
+#[derive(Clone, Copy)]
+struct Answer {
+    /// Whether the disks of the two nodes go together. If not, either may be the wrong one.
+    agrees: bool,
+    /// Whether the peer needs this very disk to restore lin-kv.
+    awaits_disk: bool,
+}
+
+impl Registrar {
+    /// Creates the registrar for a disk. `marks` are the stored marks of the peers.
+    pub(super) fn new(
+        cx: &Context,
+        disk: DiskHistory,
+        disk_name: String,
+        marks: BTreeMap<usize, DiskMark>,
+    ) -> Self {
+        Self {
+            is_own_disk: Cell::new(disk.member_since.is_none() || cx.peers().is_empty()),
+            disk,
+            disk_name,
+            token: cx.rng().random(),
+            marks: RefCell::new(marks),
+            own_testimony: Cell::new(None),
+            answers: RefCell::default(),
+            answer_signal: Notify::new(),
+            own_disk_signal: Notify::new(),
+        }
+    }
+
+    pub(super) fn disk_id(&self) -> u32 {
+        self.disk.id
+    }
+
+    pub(super) fn has_new_disk(&self) -> bool {
+        self.disk.is_new
+    }
+
+    /// Returns the registration that follows the latest one on the disk.
+    pub(super) fn next_on_disk(&self) -> Registration {
+        Registration {
+            incarnation: self.disk.last_incarnation() + 1,
+            member_since: self.disk.member_since.unwrap_or(1),
+        }
+    }
+
+    /// Waits until clients may read what the disk holds.
+    pub(super) async fn wait_for_own_disk(&self) {
+        if !self.is_own_disk.get() {
+            self.own_disk_signal.notified().await;
+        }
+    }
+
+    fn accept_as_own_disk(&self) {
+        self.is_own_disk.set(true);
+        self.own_disk_signal.notify_waiters();
+    }
+
+    /// Stops the node.
+    fn refuse(&self, cx: &Context, refusal: Refusal) -> Error {
+        let reason = match refusal {
+            Refusal::NotLastStart => {
+                "is not from this node's last start, so it is a backup, has been replaced, or belongs to another cluster"
+                    .to_owned()
+            }
+            Refusal::Behind(witness) => {
+                format!("lacks changes that {witness} has seen this node store, so it is a backup")
+            }
+            Refusal::Outvoted => format!(
+                "does not go with the data of {}, so one side has been replaced or belongs to another cluster",
+                self.names(cx, |node| self.disagrees(node))
+            ),
+        };
+        let remedy = match self.own_testimony.get() {
+            Some(own) if own.is_restoring => {
+                "lin-kv is new, so every node needs its current directory. To start a new cluster instead, empty the \
+                 directories of all nodes that have old data"
+            }
+            _ => {
+                "Put this node's current directory back, or empty this one, so that the node catches up from its peers"
+            }
+        };
+        let name = &self.disk_name;
+        let error = Error::crash(format!("{name} {reason}: refusing to start. {remedy}"));
+        cx.fail(error.clone());
+        error
+    }
+
+    /// Lists the nodes whose indexes satisfy `filter`.
+    fn names(&self, cx: &Context, filter: impl Fn(usize) -> bool) -> String {
+        let nodes = peers(cx).filter(|(index, _)| filter(*index));
+        Vec::from_iter(nodes.map(|(_, node)| node)).join(", ")
+    }
+}
+
+/// Registering in lin-kv.
+impl Registrar {
+    /// Registers a new incarnation of this node. `records` are the leadership records on its disk, by shard. The node first
+    /// needs the agreement of `min_witnesses` peers, unless its disk is empty. Transient errors are retried without limit.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if lin-kv reports a non-transient error. An incarnation may have been registered anyway.
+    /// [Stops the node](Context::fail) if it has the wrong disk.
+    pub(super) async fn register(
+        &self,
+        cx: &Context,
+        records: &[(usize, Leadership)],
+        min_witnesses: usize,
+    ) -> Result<Registration> {
+        let key = entry_key(cx.id());
+        // At a first start, this saves a read.
+        let mut expects_no_entry = self.disk.is_new;
+        cx.retry_patiently(Backoff::default(), async |cx| {
+            let entry = loop {
+                let old_json: Option<Value> = if std::mem::take(&mut expects_no_entry) {
+                    None
+                } else {
+                    cx.lin_kv().read(&key).await?
+                };
+                let entry = match old_json.as_ref().map(NodeEntry::deserialize).transpose()? {
+                    Some(entry) if entry.stored_token == Some(self.token) => break entry,
+                    old_entry => self.admit(cx, old_entry, records, min_witnesses).await?,
+                };
+                cx.store(&Record::Token(self.token));
+                let new_json = json!(entry);
+                let (from, to) = (old_json.as_ref().unwrap_or(&new_json), &new_json);
+                match cx.lin_kv().compare_and_set_or_create(&key, from, to).await {
+                    Ok(()) => break entry,
+                    Err(error) if error.code == ErrorCode::PreconditionFailed => {}
+                    Err(error) => return Err(error),
+                }
+            };
+            if is_restoring(cx, Some(entry)).await? {
+                self.become_witness(entry.registration, true);
+                self.finish_restore(cx).await?;
+            }
+            self.become_witness(entry.registration, false);
+            Ok(entry.registration)
+        })
+        .await
+    }
+
+    /// Checks the disk against the node's entry and its witnesses, and returns the next entry.
+    async fn admit(
+        &self,
+        cx: &Context,
+        entry: Option<NodeEntry>,
+        records: &[(usize, Leadership)],
+        min_witnesses: usize,
+    ) -> Result<NodeEntry> {
+        let disk = &self.disk;
+        let registered_count = entry.map_or(0, |entry| entry.registration.incarnation);
+        let new_member = Registration::with_new_disk(registered_count + 1);
+        let next_entry = |registration| NodeEntry {
+            registration,
             disk: disk.id,
-            token,
-            ..entry
-        },
-    };
-    cx.retry_patiently(Backoff::default(), async |cx| {
-        // At a first start, this saves the read of an update.
-        if disk.last_registration.is_none() {
-            match cx.lin_kv().create_if_absent(&key, first_entry).await {
-                Err(error) if error.code == ErrorCode::PreconditionFailed => {}
-                outcome => return outcome.map(|()| first_entry.registration),
+            stored_token: Some(self.token),
+            predates_lin_kv: entry.is_some_and(|entry| entry.predates_lin_kv),
+        };
+        let registration = match entry {
+            _ if disk.is_new => return Ok(next_entry(new_member)),
+            Some(entry) if entry.disk == disk.id => {
+                let has_token = |token| disk.tokens.contains(&token);
+                // A copy that has run in another cluster has the token, but also later starts.
+                if !entry.stored_token.is_none_or(has_token)
+                    || disk.last_incarnation() > registered_count
+                {
+                    return Err(self.refuse(cx, Refusal::NotLastStart));
+                }
+                entry.registration.restarted()
+            }
+            _ if disk.member_since.is_none() => new_member,
+            _ => {
+                let mut registration = self.next_on_disk();
+                registration.incarnation = registration.incarnation.max(registered_count + 1);
+                self.become_witness(registration, entry.is_none());
+                // An entry for another disk is final, unless an empty directory was tried during a restore.
+                if entry.is_some() && !self.is_awaited().await {
+                    return Err(self.refuse(cx, Refusal::NotLastStart));
+                }
+                self.restore(cx, records).await?;
+                return Ok(NodeEntry {
+                    predates_lin_kv: true,
+                    ..next_entry(registration)
+                });
+            }
+        };
+        self.accept_as_own_disk();
+        self.become_witness(registration, is_restoring(cx, entry).await?);
+        self.wait_until(|| self.agreeing_count() >= min_witnesses)
+            .await;
+        let all_agree = self.wait_until(|| self.agreeing_count() == cx.peers().len());
+        _ = timeout(WITNESS_WAIT, all_agree).await;
+        Ok(next_entry(registration))
+    }
+
+    /// Returns whether a peer reports in time that it needs this disk to restore lin-kv.
+    async fn is_awaited(&self) -> bool {
+        let is_awaited = || {
+            let answers = self.answers.borrow();
+            answers.values().any(|answer| answer.awaits_disk)
+        };
+        let wait = timeout(WITNESS_WAIT, self.wait_until(is_awaited));
+        wait.await.is_ok()
+    }
+
+    /// Gives lin-kv the records that it has forgotten, once all peers agree with this disk.
+    async fn restore(&self, cx: &Context, records: &[(usize, Leadership)]) -> Result<()> {
+        let started_at = Instant::now();
+        let mut logged_line = String::new();
+        while self.agreeing_count() < cx.peers().len() {
+            let disagreeing = peers(cx).filter(|(node, _)| self.disagrees(*node));
+            if 2 * disagreeing.count() >= cx.nodes().len() {
+                return Err(self.refuse(cx, Refusal::Outvoted));
+            }
+            let line = format!(
+                "the data directory is older than lin-kv, so this node waits for {} to start with the directory \
+                 that it had",
+                self.names(cx, |node| !self.may_talk_to(node))
+            );
+            if started_at.elapsed() >= WITNESS_WAIT && line != logged_line {
+                cx.log(&line);
+                logged_line = line;
+            }
+            _ = timeout(WITNESS_WAIT, self.answer_signal.notified()).await;
+        }
+        self.accept_as_own_disk();
+        for (shard, record) in records {
+            leadership::restore(cx, *shard, record).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until all peers have restored their records. Any of them may have the only copy of a shard's latest record,
+    /// and a takeover from an older one could lose committed entries.
+    async fn finish_restore(&self, cx: &Context) -> Result<()> {
+        for (index, node) in peers(cx) {
+            // A peer that has never run has no records, and registers without a restore.
+            let has_run = self.marks.borrow().contains_key(&index);
+            let is_done = |entry: NodeEntry| entry.predates_lin_kv || !has_run;
+            let mut has_logged = false;
+            while !cx
+                .lin_kv()
+                .read(entry_key(node))
+                .await?
+                .is_some_and(is_done)
+            {
+                if !std::mem::replace(&mut has_logged, true) {
+                    cx.log(&format!(
+                        "this node waits for {node} to restore its records"
+                    ));
+                }
+                cx.sleep(ASK_INTERVAL).await;
             }
         }
-        let entry = cx.lin_kv().update(&key, next_entry).await?;
-        if entry.predates_lin_kv {
-            restore(cx, disk, records).await?;
-        }
-        Ok(entry.registration)
-    })
-    .await
-}
-
-/// Gives lin-kv the records that it has forgotten, and waits until all peers have done so. Any of them may have the only
-/// copy of a shard's latest record, and a takeover from an older one could lose committed entries.
-async fn restore(cx: &Context, disk: &DiskHistory, records: &[(usize, Leadership)]) -> Result<()> {
-    for (shard, record) in records {
-        leadership::restore(cx, *shard, record).await?;
-    }
-    let mut restoring_nodes = Vec::new();
-    for (index, node) in cx.nodes().iter().enumerate() {
-        let entry: NodeEntry = wait_for_key(cx, &entry_key(node), node).await?;
-        if disk
-            .peers
-            .get(&index)
-            .is_some_and(|known| known.is_lost(entry))
-        {
-            let error = Error::crash(format!(
-                "{node} has lost its data, and so has lin-kv: refusing to start, since committed messages may be \
-                 missing. Put the directory of {node} back, or empty those of all nodes"
-            ));
-            cx.fail(error.clone());
-            return Err(error);
-        }
-        // A node that never registered before has no records.
-        restoring_nodes.extend(entry.predates_lin_kv.then_some(node));
-    }
-    cx.lin_kv().write(restored_key(cx.id()), true).await?;
-    for node in restoring_nodes {
-        wait_for_key::<bool>(cx, &restored_key(node), node).await?;
-    }
-    Ok(())
-}
-
-impl PeerDisk {
-    /// Returns whether the peer has registered with another disk that does not count as a later member.
-    fn is_lost(self, entry: NodeEntry) -> bool {
-        entry.disk != self.id && entry.registration.member_since <= self.member_since
+        cx.lin_kv().write(restored_key(cx.id()), true).await
     }
 }
 
-/// Returns the value of a key in lin-kv, once `writer` has created it.
-async fn wait_for_key<T: DeserializeOwned>(cx: &Context, key: &str, writer: &str) -> Result<T> {
-    let mut has_logged = false;
-    loop {
-        if let Some(value) = cx.lin_kv().read(key).await? {
-            return Ok(value);
-        }
-        if !std::mem::replace(&mut has_logged, true) {
-            cx.log(&format!(
-                "the data directory is older than lin-kv, so this node waits for {writer}"
-            ));
-        }
-        cx.sleep(RESTORE_POLL_INTERVAL).await;
+/// Asking the witnesses.
+impl Registrar {
+    /// Returns whether this node may exchange batches with a peer. That needs the peer's agreement, so a witness that was
+    /// absent at the start is never sent anything from a backup.
+    pub(super) fn may_talk_to(&self, node: usize) -> bool {
+        let answers = self.answers.borrow();
+        self.disk.is_new || answers.get(&node).is_some_and(|answer| answer.agrees)
     }
+
+    fn disagrees(&self, node: usize) -> bool {
+        let answers = self.answers.borrow();
+        answers.get(&node).is_some_and(|answer| !answer.agrees)
+    }
+
+    fn agreeing_count(&self) -> usize {
+        let answers = self.answers.borrow();
+        answers.values().filter(|answer| answer.agrees).count()
+    }
+
+    async fn wait_until(&self, is_done: impl Fn() -> bool) {
+        while !is_done() {
+            self.answer_signal.notified().await;
+        }
+    }
+
+    /// Asks each peer what it has seen of this node, until all of them agree with the disk.
+    pub(super) async fn ask_witnesses(&self, cx: &Context) {
+        while peers(cx).any(|(index, _)| !self.may_talk_to(index)) {
+            if self.own_testimony.get().is_none() {
+                self.answer_signal.notified().await;
+                continue;
+            }
+            for (_, node) in peers(cx).filter(|(index, _)| !self.may_talk_to(*index)) {
+                cx.send(node, &Message::Restarted { token: self.token });
+            }
+            cx.sleep(ASK_INTERVAL).await;
+        }
+    }
+
+    /// Handles a peer's answer, and [stops the node](Context::fail) if it shows that the disk is a backup.
+    pub(super) fn on_testimony(&self, cx: &Context, node: usize, testimony: Testimony) {
+        let Some(own) = self.own_testimony.get() else {
+            return;
+        };
+        if testimony.token != self.token || self.may_talk_to(node) {
+            return;
+        }
+        let mark = testimony.mark;
+        if mark.is_some_and(|mark| self.disk.is_behind(mark)) {
+            self.refuse(cx, Refusal::Behind(cx.sender()));
+            return;
+        }
+        let peer_mark = self.marks.borrow().get(&node).copied();
+        let answer = Answer {
+            agrees: mark.is_none_or(|mark| mark.allows(own.disk, own.member_since))
+                && peer_mark.is_none_or(|mark| mark.allows(testimony.disk, testimony.member_since)),
+            awaits_disk: testimony.is_restoring && mark.is_some_and(|mark| mark.id == own.disk),
+        };
+        self.answers.borrow_mut().insert(node, answer);
+        self.answer_signal.notify_waiters();
+    }
+}
+
+/// Being a witness.
+impl Registrar {
+    fn become_witness(&self, registration: Registration, is_restoring: bool) {
+        self.own_testimony.set(Some(Testimony {
+            token: 0,
+            mark: None,
+            disk: self.disk.id,
+            member_since: registration.member_since,
+            is_restoring,
+        }));
+        self.answer_signal.notify_waiters();
+    }
+
+    /// Returns what this node has seen of a peer that asks with `token`, or `None` if it cannot say yet.
+    pub(super) fn testify(&self, node: usize, token: u32) -> Option<Testimony> {
+        Some(Testimony {
+            token,
+            mark: self.marks.borrow().get(&node).copied(),
+            ..self.own_testimony.get()?
+        })
+    }
+
+    /// Remembers the mark of a peer's batch. Returns whether it is news, which the caller must store.
+    pub(super) fn remember(&self, node: usize, mark: DiskMark) -> bool {
+        let mut marks = self.marks.borrow_mut();
+        let is_news = marks.get(&node).is_none_or(|known| mark.is_after(*known));
+        if is_news {
+            marks.insert(node, mark);
+        }
+        is_news
+    }
+}
+
+/// Returns whether this node, which has `entry`, has begun a restore and has not seen it finish.
+async fn is_restoring(cx: &Context, entry: Option<NodeEntry>) -> Result<bool> {
+    Ok(entry.is_some_and(|entry| entry.predates_lin_kv)
+        && cx
+            .lin_kv()
+            .read::<bool>(restored_key(cx.id()))
+            .await?
+            .is_none())
+}
+
+/// Returns the index and the ID of each other node.
+fn peers(cx: &Context) -> impl Iterator<Item = (usize, &str)> {
+    let nodes = cx.nodes().iter().map(|node| &**node).enumerate();
+    nodes.filter(|(_, node)| *node != cx.id())
 }
 
 fn entry_key(node: &str) -> String {

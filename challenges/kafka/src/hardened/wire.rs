@@ -1,4 +1,4 @@
-//! Defines `Batch`, the only type of message that nodes send to each other.
+//! Defines `Batch`, the only type of message that running nodes send to each other.
 //!
 //! A message may be lost, duplicated or reordered. To tolerate this, entries and requests are numbered, and
 //! acknowledgements are cumulative.
@@ -12,6 +12,7 @@ use glomers::prelude::*;
 
 use crate::hardened::journal::{Entry, Payload};
 use crate::hardened::leadership::Leadership;
+use crate::hardened::witness::DiskMark;
 
 /// Values paired with their shard numbers.
 pub(super) type ByShard<T> = Vec<(usize, T)>;
@@ -25,9 +26,10 @@ pub(crate) struct Batch {
     /// How many earlier incarnations have had the sender's disk.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) restarts_with_disk: u64,
-    /// The random ID of the sender's disk. The node sets it, and the broker does not use it.
+    /// The random ID of the sender's disk, and how many changes this incarnation has stored on it. The node sets them, and
+    /// the broker does not use them.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) disk: Option<u32>,
+    pub(super) disk: Option<(u32, u64)>,
     /// The receiver's incarnation number, or 0 if the sender does not know it. The receiver ignores a message that is
     /// addressed to one of its earlier incarnations.
     pub(super) to_incarnation: u64,
@@ -68,6 +70,16 @@ impl Batch {
     /// Returns the number of the first incarnation that had the sender's disk.
     pub(super) fn member_since(&self) -> u64 {
         self.incarnation.saturating_sub(self.restarts_with_disk)
+    }
+
+    /// Returns the state of the sender's disk.
+    pub(super) fn disk_mark(&self) -> Option<DiskMark> {
+        self.disk.map(|(id, changes)| DiskMark {
+            id,
+            member_since: self.member_since(),
+            incarnation: self.incarnation,
+            changes,
+        })
     }
 
     /// Returns a short label for the most important part of the message.

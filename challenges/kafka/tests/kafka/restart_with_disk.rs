@@ -176,20 +176,6 @@ fn disks_open_under_a_new_lin_kv_once_all_nodes_have_restored_their_records() {
     });
 }
 
-/// A new lin-kv takes n2 for the first member on its node. The second attempt finds its registration on the new disk.
-#[test]
-fn nodes_stop_under_a_new_lin_kv_if_a_peer_has_lost_its_disk() {
-    let disks = Disks::default();
-    run(three_nodes_on(&disks, Seed(1)), send_and_commit());
-    disks.damage("n2", Vec::clear);
-    for seed in [2, 3] {
-        let run = try_run(three_nodes_on(&disks, Seed(seed)), send_and_commit());
-        let failure = format!("{:?}", run.failure());
-        assert!(failure.contains("n2 has lost its data"), "{failure}");
-        assert!(!replies(&run, secs(0), secs(12), "offset").contains(&json!(0)));
-    }
-}
-
 #[test]
 fn node_that_never_ran_does_not_hold_up_a_start_under_a_new_lin_kv() {
     let disks = Disks::default();

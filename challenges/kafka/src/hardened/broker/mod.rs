@@ -138,6 +138,11 @@ impl Broker {
         }
     }
 
+    /// Returns how many replicas a commit needs, including the leader.
+    pub(super) fn min_in_sync(&self) -> usize {
+        self.min_in_sync
+    }
+
     /// Returns whether the broker has started. Until then, the node sends nothing to its peers.
     pub(super) fn is_started(&self) -> bool {
         self.me.number > 0
