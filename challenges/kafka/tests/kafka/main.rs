@@ -22,6 +22,7 @@ mod restart_with_disk;
 mod simple;
 mod steps;
 mod swarm;
+mod wrong_directory;
 
 use std::time::Duration;
 
