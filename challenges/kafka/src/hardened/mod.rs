@@ -17,10 +17,10 @@
 //! | replication | The leader commits what all in-sync replicas have. | `raise_high_water_mark` in `shard/leader.rs` |
 //! | durability | The node stores its changes, which the runtime syncs before any message leaves. | `flush_output` in this file |
 //! | restart | The node gets a new incarnation, and is a follower with its stored journals. | `replay` in `shard/durable.rs` |
-//! | lost disk | The node is a new member. | `register` in `registration.rs` |
+//! | lost disk | The node is a new member. | `register` in `registration/mod.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
 //! | | Each leader drops the old member, and lets the new one join. | `review_in_sync` in `broker/membership.rs` |
-//! | wrong directory | A restarted node asks lin-kv and its peers what they have seen of its disk. | `admit` in `registration.rs` |
+//! | wrong directory | A restarted node asks lin-kv and its peers what they have seen of its disk. | `admit` in `registration/mod.rs` |
 //! | slow node | A peer lags if it is much slower than a quorum. | `review_peers` in `broker/detector.rs` |
 //! | takeover | An in-sync follower proposes itself as the leader. | `take_over` in `broker/membership.rs` |
 //! | | lin-kv accepts only one proposal for each version. | `propose` in `leadership.rs` |

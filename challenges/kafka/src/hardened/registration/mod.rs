@@ -4,17 +4,20 @@
 //! start of the node, and each peer has seen its [batches](super::witness). The node asks them before it writes to its
 //! disk or to lin-kv, so a refusal leaves no trace.
 //!
-//! lin-kv ends with its test, but a data directory may outlive it. The nodes then *restore* lin-kv from their disks.
+//! [`testimony`] has the exchange with the peers, and [`restore`] the start under a new lin-kv.
+
+mod restore;
+mod testimony;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
-use crate::hardened::Message;
-use crate::hardened::leadership::{self, Leadership};
+use self::restore::is_restoring;
+use crate::hardened::leadership::Leadership;
 use crate::hardened::records::Record;
 use crate::hardened::witness::{DiskHistory, DiskMark, Testimony};
 
@@ -291,174 +294,6 @@ impl Registrar {
         _ = timeout(WITNESS_WAIT, all_agree).await;
         Ok(next_entry(registration))
     }
-
-    /// Returns whether a peer reports in time that it needs this disk to restore lin-kv.
-    async fn is_awaited(&self) -> bool {
-        let is_awaited = || {
-            let answers = self.answers.borrow();
-            answers.values().any(|answer| answer.awaits_disk)
-        };
-        let wait = timeout(WITNESS_WAIT, self.wait_until(is_awaited));
-        wait.await.is_ok()
-    }
-
-    /// Gives lin-kv the records that it has forgotten, once all peers agree with this disk.
-    async fn restore(&self, cx: &Context, records: &[(usize, Leadership)]) -> Result<()> {
-        let started_at = Instant::now();
-        let mut logged_line = String::new();
-        while self.agreeing_count() < cx.peers().len() {
-            let disagreeing = peers(cx).filter(|(node, _)| self.disagrees(*node));
-            if 2 * disagreeing.count() >= cx.nodes().len() {
-                return Err(self.refuse(cx, Refusal::Outvoted));
-            }
-            let line = format!(
-                "the data directory is older than lin-kv, so this node waits for {} to start with the directory \
-                 that it had",
-                self.names(cx, |node| !self.may_talk_to(node))
-            );
-            if started_at.elapsed() >= WITNESS_WAIT && line != logged_line {
-                cx.log(&line);
-                logged_line = line;
-            }
-            _ = timeout(WITNESS_WAIT, self.answer_signal.notified()).await;
-        }
-        self.accept_as_own_disk();
-        for (shard, record) in records {
-            leadership::restore(cx, *shard, record).await?;
-        }
-        Ok(())
-    }
-
-    /// Waits until all peers have restored their records. Any of them may have the only copy of a shard's latest record,
-    /// and a takeover from an older one could lose committed entries.
-    async fn finish_restore(&self, cx: &Context) -> Result<()> {
-        for (index, node) in peers(cx) {
-            // A peer that has never run has no records, and registers without a restore.
-            let has_run = self.marks.borrow().contains_key(&index);
-            let is_done = |entry: NodeEntry| entry.predates_lin_kv || !has_run;
-            let mut has_logged = false;
-            while !cx
-                .lin_kv()
-                .read(entry_key(node))
-                .await?
-                .is_some_and(is_done)
-            {
-                if !std::mem::replace(&mut has_logged, true) {
-                    cx.log(&format!(
-                        "this node waits for {node} to restore its records"
-                    ));
-                }
-                cx.sleep(ASK_INTERVAL).await;
-            }
-        }
-        cx.lin_kv().write(restored_key(cx.id()), true).await
-    }
-}
-
-/// Asking the witnesses.
-impl Registrar {
-    /// Returns whether this node may exchange batches with a peer. That needs the peer's agreement, so a witness that was
-    /// absent at the start is never sent anything from a backup.
-    pub(super) fn may_talk_to(&self, node: usize) -> bool {
-        let answers = self.answers.borrow();
-        self.disk.is_new || answers.get(&node).is_some_and(|answer| answer.agrees)
-    }
-
-    fn disagrees(&self, node: usize) -> bool {
-        let answers = self.answers.borrow();
-        answers.get(&node).is_some_and(|answer| !answer.agrees)
-    }
-
-    fn agreeing_count(&self) -> usize {
-        let answers = self.answers.borrow();
-        answers.values().filter(|answer| answer.agrees).count()
-    }
-
-    async fn wait_until(&self, is_done: impl Fn() -> bool) {
-        while !is_done() {
-            self.answer_signal.notified().await;
-        }
-    }
-
-    /// Asks each peer what it has seen of this node, until all of them agree with the disk.
-    pub(super) async fn ask_witnesses(&self, cx: &Context) {
-        while peers(cx).any(|(index, _)| !self.may_talk_to(index)) {
-            if self.own_testimony.get().is_none() {
-                self.answer_signal.notified().await;
-                continue;
-            }
-            for (_, node) in peers(cx).filter(|(index, _)| !self.may_talk_to(*index)) {
-                cx.send(node, &Message::Restarted { token: self.token });
-            }
-            cx.sleep(ASK_INTERVAL).await;
-        }
-    }
-
-    /// Handles a peer's answer, and [stops the node](Context::fail) if it shows that the disk is a backup.
-    pub(super) fn on_testimony(&self, cx: &Context, node: usize, testimony: Testimony) {
-        let Some(own) = self.own_testimony.get() else {
-            return;
-        };
-        if testimony.token != self.token || self.may_talk_to(node) {
-            return;
-        }
-        let mark = testimony.mark;
-        if mark.is_some_and(|mark| self.disk.is_behind(mark)) {
-            self.refuse(cx, Refusal::Behind(cx.sender()));
-            return;
-        }
-        let peer_mark = self.marks.borrow().get(&node).copied();
-        let answer = Answer {
-            agrees: mark.is_none_or(|mark| mark.allows(own.disk, own.member_since))
-                && peer_mark.is_none_or(|mark| mark.allows(testimony.disk, testimony.member_since)),
-            awaits_disk: testimony.is_restoring && mark.is_some_and(|mark| mark.id == own.disk),
-        };
-        self.answers.borrow_mut().insert(node, answer);
-        self.answer_signal.notify_waiters();
-    }
-}
-
-/// Being a witness.
-impl Registrar {
-    fn become_witness(&self, registration: Registration, is_restoring: bool) {
-        self.own_testimony.set(Some(Testimony {
-            token: 0,
-            mark: None,
-            disk: self.disk.id,
-            member_since: registration.member_since,
-            is_restoring,
-        }));
-        self.answer_signal.notify_waiters();
-    }
-
-    /// Returns what this node has seen of a peer that asks with `token`, or `None` if it cannot say yet.
-    pub(super) fn testify(&self, node: usize, token: u32) -> Option<Testimony> {
-        Some(Testimony {
-            token,
-            mark: self.marks.borrow().get(&node).copied(),
-            ..self.own_testimony.get()?
-        })
-    }
-
-    /// Remembers the mark of a peer's batch. Returns whether it is news, which the caller must store.
-    pub(super) fn remember(&self, node: usize, mark: DiskMark) -> bool {
-        let mut marks = self.marks.borrow_mut();
-        let is_news = marks.get(&node).is_none_or(|known| mark.is_after(*known));
-        if is_news {
-            marks.insert(node, mark);
-        }
-        is_news
-    }
-}
-
-/// Returns whether this node, which has `entry`, has begun a restore and has not seen it finish.
-async fn is_restoring(cx: &Context, entry: Option<NodeEntry>) -> Result<bool> {
-    Ok(entry.is_some_and(|entry| entry.predates_lin_kv)
-        && cx
-            .lin_kv()
-            .read::<bool>(restored_key(cx.id()))
-            .await?
-            .is_none())
 }
 
 /// Returns the index and the ID of each other node.
@@ -469,8 +304,4 @@ fn peers(cx: &Context) -> impl Iterator<Item = (usize, &str)> {
 
 fn entry_key(node: &str) -> String {
     format!("kafka/incarnations/{node}")
-}
-
-fn restored_key(node: &str) -> String {
-    format!("kafka/restored/{node}")
 }
