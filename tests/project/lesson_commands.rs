@@ -295,7 +295,9 @@ fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
             let outcomes: Vec<Outcome> = step.commands.iter().map(Outcome::of).collect();
             assert!(!outcomes.is_empty(), "{} has no test", step.title);
         }
-        for (before, after) in steps.iter().zip(&steps[1..]) {
+        for (index, after) in steps.iter().enumerate().skip(1) {
+            let mut earlier_steps = steps[..index].iter();
+            let before = earlier_steps.rfind(|step| !step.is_detour()).unwrap();
             let should_fix = !STEPS_WITHOUT_A_FIX
                 .iter()
                 .any(|(title, _)| after.title.starts_with(title));

@@ -1,7 +1,8 @@
 //! Removes one rule at a time from the last program of a lesson's page, and checks that a command of that page notices.
 //!
 //! A challenge lists its rules in `tests/rules.toml`, each under the name of its page, such as `[[README]]` or
-//! `[[FAILOVER]]`. If no command shows a rule, the lesson says so.
+//! `[[FAILOVER]]`. The rules of the step `durable`, which is a detour, are under `[[durable]]`. If no command shows a
+//! rule, the lesson says so.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -13,7 +14,7 @@ use crate::lesson_claims::Claim;
 use crate::lesson_commands::Outcome;
 use crate::lesson_steps::{Command, Step, files_in, follow_lesson, page_name};
 
-/// The contents of a `rules.toml`. The keys are the names of pages.
+/// The contents of a `rules.toml`. The keys are the names of pages, and `durable`.
 #[derive(Default, Deserialize)]
 pub(crate) struct Rules {
     /// The wrong answers to each page's coding exercise, as edits of the right answer.
@@ -77,13 +78,19 @@ fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
     let mut pages = Vec::new();
     for folder in files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges")) {
         for (name, rules) in Rules::of(&folder).pages {
-            let page = folder.join(format!("{name}.md"));
+            let has_these_rules = |step: &Step| {
+                if step.is_detour() {
+                    name == "durable"
+                } else {
+                    step.page.ends_with(format!("{name}.md"))
+                }
+            };
             let steps: Vec<Step> = follow_lesson(&folder)
                 .into_iter()
                 .flatten()
-                .filter(|step| step.page == page)
+                .filter(has_these_rules)
                 .collect();
-            assert!(!steps.is_empty(), "{page:?} has no steps");
+            assert!(!steps.is_empty(), "{folder:?}: {name} has no steps");
             pages.push((steps, rules));
         }
     }

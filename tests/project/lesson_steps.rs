@@ -2,7 +2,8 @@
 //!
 //! A step begins with a link to its program, whose text is its `--strategy`. It shows whole items, or a small change as
 //! a `diff` block. Each `@@` line of that block names one item, as in `@@ fn new in impl Replica`. A `FAILOVER.md`
-//! continues the program of its `README.md`.
+//! continues the program of its `README.md`. The step `durable` is a *detour*: the reader makes it in a copy of the
+//! simple solution, and the text after it continues from the original.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -18,7 +19,10 @@ const NOT_TYPED_ALONG: [&str; 1] = ["echo"];
 /// The page that continues with the program at which `README.md` ends.
 const SEQUEL: &str = "FAILOVER.md";
 
-/// A numbered section with code, or "The simple solution" if the reader can type and test it.
+/// The program of the detour, relative to its challenge.
+pub(crate) const DETOUR: &str = "src/programs/step_durable.rs";
+
+/// A numbered section with code, "The simple solution" if the reader can type and test it, or the detour.
 pub(crate) struct Step {
     /// The challenge and the heading, such as `broadcast: 2. Retry` or `broadcast/FAILOVER.md: 1. Restarts`.
     pub title: String,
@@ -29,6 +33,12 @@ pub(crate) struct Step {
     pub source: String,
     /// The tests from here to the next step, such as those under "Why it is correct", but not those of coding exercises.
     pub commands: Vec<Command>,
+}
+
+impl Step {
+    pub(crate) fn is_detour(&self) -> bool {
+        self.file == DETOUR
+    }
 }
 
 /// A line such as `eddy test 3c --bin target/debug/my-node    # not solved`.
@@ -56,7 +66,7 @@ impl Command {
 }
 
 /// What the reader has typed.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Project {
     pub program: Program,
     /// The files that were written with `cat > NAME <<'END'`.
@@ -169,13 +179,9 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
         let heading = section.lines().next().unwrap();
         let is_step = heading.starts_with(|c: char| c.is_ascii_digit())
             || heading == "The simple solution" && section.contains("\neddy test ");
-        let quoted_file = if is_step {
-            last_quoted_file(section)
-        } else {
-            None
-        };
+        let quoted_file = last_quoted_file(section).filter(|file| is_step || file == DETOUR);
         let Some(file) = quoted_file else {
-            if let Some(step) = steps.last_mut() {
+            if let Some(step) = steps.iter_mut().rfind(|step| !step.is_detour()) {
                 // An exercise ends with its folded answer. The tests of a coding exercise are for another program.
                 let texts = section
                     .split("</details>")
@@ -191,6 +197,11 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
         };
         let title = format!("{lesson}: {heading}");
         let code = fs::read_to_string(folder.join(&file)).unwrap();
+        let project = if file == DETOUR {
+            &mut project.clone()
+        } else {
+            &mut *project
+        };
         let commands = follow_section(section, project);
         if heading != "The simple solution" {
             let message = format!("{title} (left) does not lead to {file}");

@@ -34,7 +34,7 @@ struct Hunk<'a> {
 }
 
 /// The unindented text of each item.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Program(BTreeMap<Name, String>);
 
 impl Program {

@@ -33,7 +33,9 @@ enum Profile {
 }
 
 fn main() -> ExitCode {
-    let arguments: Arguments = challenge_cli::parse();
+    let arguments = challenge_cli::parse_with(|arguments: &Arguments, option| {
+        arguments.strategy == Strategy::Durable && option == "data-dir"
+    });
     // The batching windows limit how long a node may delay a value before sending it.
     let windows = match arguments.profile {
         Profile::Frugal => Windows::frugal(),

@@ -8,7 +8,8 @@ use crate::programs::failover::{
     step1_incarnations, step2_heartbeats, step3_successor, step4_failover,
 };
 use crate::programs::{
-    step1_flood, step2_retry, step3_gossip, step4_star, step5_batches, variant_timed, variant_tree,
+    step_durable, step1_flood, step2_retry, step3_gossip, step4_star, step5_batches, variant_timed,
+    variant_tree,
 };
 use crate::watched::watched;
 use crate::{Windows, simple};
@@ -30,6 +31,8 @@ pub enum Strategy {
     Batches,
     /// The simple solution: a star, with batches and piggybacked acknowledgements.
     Simple,
+    /// Add a journal to the simple solution, and store each new value before replying. All nodes may crash.
+    Durable,
     /// Schedule each batch to reach the hub just before the hub's next batch leaves.
     Timed,
     /// Add incarnations to the simple solution, so that a leaf can restart.
@@ -61,6 +64,7 @@ impl Strategy {
             Self::Batches => watched(step5_batches::MyNode::new(cx), |node| &node.values),
             Self::Timed => watched(variant_timed::MyNode::new(cx), |node| &node.values),
             Self::Simple => AnyNode::new(simple::Broadcast::default()),
+            Self::Durable => AnyNode::new(step_durable::MyNode::new(cx)?),
             Self::Incarnations => watched(step1_incarnations::MyNode::new(cx), |node| &node.seen),
             Self::Heartbeats => watched(step2_heartbeats::MyNode::new(cx), |node| &node.seen),
             Self::Successor => watched(step3_successor::MyNode::new(cx), |node| &node.seen),

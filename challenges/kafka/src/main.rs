@@ -33,7 +33,9 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    let arguments: Arguments = challenge_cli::parse();
+    let arguments = challenge_cli::parse_with(|arguments: &Arguments, option| {
+        arguments.strategy == Strategy::Durable && option == "data-dir"
+    });
     let settings = Settings {
         replicas: arguments.replicas.map(|count| count as usize),
         min_in_sync: arguments.min_in_sync.map(|count| count as usize),

@@ -8,7 +8,8 @@ use crate::programs::failover::{
     step1_synchronous, step2_isr, step3_takeover, step4_incarnations, step5_failover,
 };
 use crate::programs::{
-    step1_memory, step2_read_write, step3_compare_and_set, step4_leader, variant_copies,
+    step_durable, step1_memory, step2_read_write, step3_compare_and_set, step4_leader,
+    variant_copies,
 };
 use crate::watched::watched;
 use crate::{Settings, simple};
@@ -26,6 +27,8 @@ pub enum Strategy {
     Leader,
     /// The simple solution: one leader per key, and asynchronous replication in batches.
     Simple,
+    /// Add a journal to the simple solution, and store each change before replying. All nodes may crash.
+    Durable,
     /// Replicate each message to all nodes. If any node is down, `send` requests have to wait.
     Copies,
     /// Keep one journal, which all followers fetch. Wrong: the leader must not restart.
@@ -48,7 +51,7 @@ impl Strategy {
     ///
     /// # Errors
     ///
-    /// For the hardened solution, returns an error if the disk cannot be read or its contents are damaged, or unless
+    /// Returns an error if the disk cannot be read or its contents are damaged. The hardened solution also fails unless
     /// [`Settings::min_in_sync`] is between 1 and the number of replicas.
     pub fn node(self, cx: &Context, settings: Settings) -> Result<AnyNode> {
         Ok(match self {
@@ -58,6 +61,7 @@ impl Strategy {
             Self::Leader => watched(step4_leader::MyNode::new(cx), |node| &node.logs),
             Self::Copies => watched(variant_copies::MyNode::new(cx), |node| &node.logs),
             Self::Simple => AnyNode::new(simple::Kafka::default()),
+            Self::Durable => AnyNode::new(step_durable::MyNode::new(cx)?),
             Self::Synchronous => AnyNode::new(step1_synchronous::MyNode::new(cx)),
             Self::Isr => AnyNode::new(step2_isr::MyNode::new(cx)),
             Self::Takeover => AnyNode::new(step3_takeover::MyNode::new(cx)),

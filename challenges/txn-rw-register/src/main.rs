@@ -25,7 +25,9 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    let arguments: Arguments = challenge_cli::parse();
+    let arguments = challenge_cli::parse_with(|arguments: &Arguments, option| {
+        arguments.strategy == Strategy::Durable && option == "data-dir"
+    });
     let round = Duration::from_millis(arguments.round_ms);
     glomers::run(move |cx| {
         arguments.data_dir.apply(cx);

@@ -6,7 +6,9 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 
 use crate::hardened::Registers;
-use crate::programs::{step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks};
+use crate::programs::{
+    step_durable, step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks,
+};
 use crate::simple;
 use crate::watched::watched;
 
@@ -25,6 +27,8 @@ pub enum Strategy {
     Clocks,
     /// The simple solution: the last write wins, and writes are replicated in batches.
     Simple,
+    /// Add a journal to the simple solution, and store each write before replying. All nodes may crash.
+    Durable,
     /// The hardened solution: write each transaction to disk, and replicate periodically.
     #[value(alias = "rounds")]
     Hardened,
@@ -65,6 +69,7 @@ impl Strategy {
                 |write| write.value,
             ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
+            Self::Durable => AnyNode::new(step_durable::MyNode::new(cx)?),
             Self::Hardened => AnyNode::new(Registers::open(cx, round)?),
         })
     }

@@ -32,6 +32,8 @@ pub(crate) struct Section {
     pub idea: &'static str,
 }
 
+const LOST_IN_A_CRASH: &[Symptom] = &[Symptom::Cause("killed"), Symptom::Cause("holders-crashed")];
+
 /// The first section that matches is shown.
 const SECTIONS: &[Section] = &[
     Section {
@@ -57,9 +59,9 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         challenge: "3",
-        symptoms: &[Symptom::Cause("killed"), Symptom::Cause("holders-crashed")],
-        link: "challenges/broadcast/FAILOVER.md#writing-before-replying",
-        idea: "save each value in $EDDY_DATA_DIR before you reply",
+        symptoms: LOST_IN_A_CRASH,
+        link: "challenges/broadcast/README.md#writing-before-replying",
+        idea: "write each value to disk before you reply",
     },
     Section {
         challenge: "3",
@@ -107,6 +109,12 @@ const SECTIONS: &[Section] = &[
         idea: "share the committed offsets",
     },
     Section {
+        challenge: "5",
+        symptoms: LOST_IN_A_CRASH,
+        link: "challenges/kafka/README.md#writing-before-replying",
+        idea: "write each message to disk before you reply",
+    },
+    Section {
         challenge: "6",
         symptoms: &[
             Symptom::Cause("no-messages"),
@@ -129,6 +137,12 @@ const SECTIONS: &[Section] = &[
         ],
         link: "challenges/txn-rw-register/README.md#4-lamport-clocks",
         idea: "order writes by timestamp",
+    },
+    Section {
+        challenge: "6",
+        symptoms: LOST_IN_A_CRASH,
+        link: "challenges/txn-rw-register/README.md#writing-before-replying",
+        idea: "write each transaction to disk before you reply",
     },
 ];
 
@@ -194,9 +208,16 @@ mod tests {
 
     #[test]
     fn value_lost_in_a_crash_leads_to_the_disk() {
-        let mut result = SuiteResult::example("3c", &[&[]]);
-        result.runs[0].evidence.cause_name = Some("killed");
-        assert!(link(&result).unwrap().ends_with("#writing-before-replying"));
+        for (suite, lesson) in [
+            ("3c", "broadcast"),
+            ("5b", "kafka"),
+            ("6c", "txn-rw-register"),
+        ] {
+            let mut result = SuiteResult::example(suite, &[&[]]);
+            result.runs[0].evidence.cause_name = Some("killed");
+            let section = format!("challenges/{lesson}/README.md#writing-before-replying");
+            assert_eq!(link(&result), Some(&*section));
+        }
     }
 
     #[test]

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use crate::compile::Runtime;
 use crate::lesson_commands::{assess, can_simulate};
-use crate::lesson_steps::program_files;
+use crate::lesson_steps::{DETOUR, program_files};
 use crate::suites::{MAELSTROM_WORKLOADS, lesson_suites};
 
 pub(crate) const SOURCE: &str = include_str!("../../../examples/runtime/src/lib.rs");
@@ -62,12 +62,12 @@ fn each_simple_solution_is_solved_on_the_one_file_runtime() {
 
 #[test]
 fn each_step_is_plain_serde_and_compiles_on_the_one_file_runtime() {
-    // Echo's only step uses no runtime.
+    // Echo's only step uses no runtime, and the detour needs a journal, which this runtime lacks.
     let files: Vec<PathBuf> = solutions()
         .iter()
         .filter(|solution| solution.name != "echo")
         .flat_map(|solution| program_files(&solution.path.with_file_name("programs"), ""))
-        .filter(|file| !file.ends_with("mod.rs"))
+        .filter(|file| !file.ends_with("mod.rs") && !file.ends_with(DETOUR))
         .collect();
     assert!(files.len() > 30, "{files:#?}");
     let mut library = String::new();

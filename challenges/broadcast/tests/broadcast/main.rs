@@ -10,6 +10,7 @@ mod common;
 mod delivery;
 mod displayed_state;
 mod durability;
+mod durable_step;
 mod every_order;
 mod failover;
 mod faults;

@@ -33,7 +33,7 @@ fn run_with_partitions(seed: Seed, strategy: Strategy) -> Run {
     run
 }
 
-fn lost_count(run: &Run) -> usize {
+pub(crate) fn lost_count(run: &Run) -> usize {
     let set_analysis = run.results().workload_as::<SetAnalysis>();
     set_analysis.expect("broadcast is a set").lost.len()
 }
@@ -53,6 +53,7 @@ fn steps_after_flood_survive_a_partition() {
         Strategy::Star,
         Strategy::Tree,
         Strategy::Batches,
+        Strategy::Durable,
         Strategy::Timed,
         Strategy::Failover,
         Strategy::Hardened,

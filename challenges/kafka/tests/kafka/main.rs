@@ -10,6 +10,7 @@ mod adversary;
 mod claims;
 mod crashes;
 mod durability;
+mod durable_step;
 mod every_order;
 mod failover;
 mod failover_rules;

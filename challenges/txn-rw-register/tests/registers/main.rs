@@ -12,6 +12,7 @@ mod checks;
 mod claims;
 mod detection;
 mod durability;
+mod durable_step;
 mod every_order;
 mod faults;
 mod load;

@@ -31,7 +31,7 @@ struct Claim<'a> {
 fn claims(challenge: &Challenge) -> Vec<Claim<'_>> {
     let cells = only_row(challenge, CRASH_HEADINGS);
     let mut claims = Vec::new();
-    for (strategy, cell) in ["simple", "failover", "hardened"]
+    for (strategy, cell) in ["simple", "durable", "failover", "hardened"]
         .into_iter()
         .zip(&cells[1..])
     {

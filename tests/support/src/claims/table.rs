@@ -9,7 +9,7 @@ use eddy_harness::simulation::FaultKind;
 use super::Challenge;
 
 pub(super) const CRASH_HEADINGS: &str =
-    "| challenge | simple | `failover` | hardened | where an acknowledged write is |";
+    "| challenge | simple | `durable` | `failover` | hardened | where an acknowledged write is |";
 
 pub(super) const GRAY_FAILURE_HEADINGS: &str =
     "| challenge | strategy | slow node | half-connected node |";
