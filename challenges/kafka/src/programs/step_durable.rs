@@ -134,6 +134,7 @@ impl MyNode {
 
     /// Appends a message at the leader of its key, and returns its offset.
     async fn produce(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+        refuse_huge_numbers(&msg)?;
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             cx.store(&Change::Append(key.clone(), msg.clone()));
@@ -231,5 +232,19 @@ fn merge(known: &mut Offsets, offsets: &Offsets) {
     for (key, &offset) in offsets {
         let greatest = known.entry(key.clone()).or_default();
         *greatest = offset.max(*greatest);
+    }
+}
+
+/// Fails if a message may have lost digits, because an integer beyond 64 bits is parsed as a float.
+fn refuse_huge_numbers(msg: &Value) -> Result<()> {
+    match msg {
+        Value::Array(items) => items.iter().try_for_each(refuse_huge_numbers),
+        Value::Object(fields) => fields.values().try_for_each(refuse_huge_numbers),
+        _ => match msg.as_f64() {
+            Some(float) if msg.is_f64() && float.abs() >= 2_f64.powi(63) => {
+                Err(Error::malformed_request("a number is too large to store"))
+            }
+            _ => Ok(()),
+        },
     }
 }

@@ -81,7 +81,7 @@ struct Case<'a> {
 }
 
 pub(super) fn replies_from_memory(challenge: &Challenge) -> bool {
-    only_row(challenge, CRASH_HEADINGS)[4].starts_with("in one node's memory")
+    only_row(challenge, CRASH_HEADINGS)[5].starts_with("in one node's memory")
 }
 
 /// Returns each solution with its stated time, or `None` if the table says that it depends on the hub.
