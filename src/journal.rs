@@ -95,8 +95,8 @@ impl Context {
             .write(self, outcome.map(|()| line), false);
     }
 
-    /// Replaces all stored records with `records`, atomically. In all other respects, this works
-    /// like [`store`](Self::store).
+    /// Replaces all stored records with `records`, atomically. They must have the type that
+    /// [`recover`](Self::recover) reads. In all other respects, this works like [`store`](Self::store).
     ///
     /// ```no_run
     /// # use glomers::prelude::*;
@@ -203,7 +203,10 @@ impl Journal {
     fn write(&self, cx: &Context, lines: serde_json::Result<Vec<u8>>, replaces_log: bool) {
         let problem = match lines {
             Ok(lines) if self.is_open() => return self.extend_frame(lines, replaces_log),
-            Ok(_) => "the function that creates the node must first call `recover`".to_owned(),
+            Ok(_) => {
+                "the function that creates the node must first call `recover`, and return its error"
+                    .to_owned()
+            }
             Err(e) => e.to_string(),
         };
         let error = Error::crash(format!("a record cannot be stored: {problem}"));

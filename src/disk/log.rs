@@ -103,10 +103,9 @@ impl Log {
         while let Some((contents, later_bytes)) = next_frame(rest, magic) {
             replay(contents).map_err(|e| {
                 let offset = bytes.len() - rest.len();
-                let problem =
-                    "is intact but has unknown contents: was it written by another program?";
                 Error::crash(format!(
-                    "{name}: the frame at byte {offset} {problem} ({e})"
+                    "{name}: the frame at byte {offset} is intact but has unknown contents ({e}). Was it written by \
+                     another program, or with another type of record? Use that program, or move the directory away"
                 ))
             })?;
             rest = later_bytes;

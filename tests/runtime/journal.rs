@@ -250,7 +250,7 @@ fn log_of_another_version_list_or_program_is_refused_and_left_untouched() {
             1,
             "belongs to node n0 of [n0], but this is node n0 of [n1, n0]",
         ),
-        (&["n0"], 1, "was it written by another program?"),
+        (&["n0"], 1, "or with another type of record?"),
     ] {
         let make_node = disks.clone().give_to(move |cx| {
             cx.open_journal("journal", version, |_: bool| {})

@@ -25,8 +25,8 @@ use crate::wire::{self, Message};
 use crate::{ErrorCode, Result};
 
 /// What a user can do if the search fails.
-pub(super) const ADVICE: &str = "Outside of Maelstrom and Eddy, give it one: with --data-dir, or \
-    in your own program with `Context::set_data_dir`";
+pub(super) const ADVICE: &str = "Outside of Maelstrom and Eddy, give it one with \
+    `Context::set_data_dir`, which is --data-dir in the solutions of Glomers";
 
 /// How long after `init` the search waits for the input to end before it asks lin-kv. With less, the
 /// output of a pipe could show that request on a busy machine. More could delay a test's first reply.

@@ -499,6 +499,23 @@ fn others_wait_under_a_new_lin_kv_until_an_emptied_node_has_its_disk_back() {
     });
 }
 
+#[test]
+fn right_disk_that_follows_an_empty_one_waits_for_its_peers_under_a_new_lin_kv() {
+    for_seeds(3, |seed| {
+        let mut cluster = Cluster::with_data(seed, 3);
+        cluster.end_test();
+        let right_disk = cluster.swap_disk(0, &[]);
+        cluster.start(0..3);
+        cluster.run_for(2000);
+        cluster.kill(0..3);
+        cluster.swap_disk(0, &right_disk);
+        cluster.start([0]);
+        cluster.run_for(2000);
+        cluster.start(1..3);
+        cluster.assert_healthy();
+    });
+}
+
 /// The peers take the entry of n0 in lin-kv as proof of its restore, so that entry must also make an empty disk a new member.
 #[test]
 fn disk_may_be_lost_as_soon_as_its_node_has_restored_its_records() {

@@ -53,7 +53,8 @@ impl Node for MyNode {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// `cargo test` runs this test of one node. `cargo test --features simulation` also tests a whole cluster.
+/// `cargo test` runs this test of one node. Change it when you replace `Echo`.
+/// `cargo test --features simulation` also tests a whole cluster.
 #[test]
 fn echo_is_returned() {
     let mut node = glomers::TestNode::start(MyNode::new);

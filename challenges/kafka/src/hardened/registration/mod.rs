@@ -2,7 +2,7 @@
 //!
 //! There is one rule: **a disk must be empty, or contain everything that the cluster has seen of it.** lin-kv has seen each
 //! start of the node, and each peer has seen its [batches](super::witness). The node asks them before it writes to its
-//! disk or to lin-kv, so a refusal leaves no trace.
+//! disk or to lin-kv, so a refusal leaves no trace, unless it comes from a peer that was absent then.
 //!
 //! [`testimony`] has the exchange with the peers, and [`restore`] the start under a new lin-kv.
 
@@ -96,6 +96,8 @@ pub(super) struct Registrar {
     /// Whether the disk is known to be from this cluster. It may still be a backup, whose messages are merely stale.
     is_own_disk: Cell<bool>,
     own_disk_signal: Notify,
+    /// Whether lin-kv has this start, after which no other directory continues it.
+    is_registered: Cell<bool>,
 }
 
 /// What a node has concluded from a peer's testimony.
@@ -125,6 +127,7 @@ impl Registrar {
             answers: RefCell::default(),
             answer_signal: Notify::new(),
             own_disk_signal: Notify::new(),
+            is_registered: Cell::new(false),
         }
     }
 
@@ -176,8 +179,11 @@ impl Registrar {
                 "lin-kv is new, so every node needs its current directory. To start a new cluster instead, empty the \
                  directories of all nodes that have old data"
             }
+            _ if self.is_registered.get() => {
+                "Move this directory away, so that the node catches up from its peers"
+            }
             _ => {
-                "Put this node's current directory back, or empty this one, so that the node catches up from its peers"
+                "Put this node's current directory back, or move this one away, so that the node catches up from its peers"
             }
         };
         let name = &self.disk_name;
@@ -231,6 +237,7 @@ impl Registrar {
                     Err(error) => return Err(error),
                 }
             };
+            self.is_registered.set(true);
             if is_restoring(cx, Some(entry)).await? {
                 self.become_witness(entry.registration, true);
                 self.finish_restore(cx).await?;

@@ -7,12 +7,14 @@ use super::{ASK_INTERVAL, NodeEntry, Refusal, Registrar, WITNESS_WAIT, entry_key
 use crate::hardened::leadership::{self, Leadership};
 
 impl Registrar {
-    /// Returns whether a peer reports in time that it needs this disk to restore lin-kv.
+    /// Returns whether a peer reports that it needs this disk to restore lin-kv, soon after the first has answered.
     pub(super) async fn is_awaited(&self) -> bool {
         let is_awaited = || {
             let answers = self.answers.borrow();
             answers.values().any(|answer| answer.awaits_disk)
         };
+        // Silence says nothing, because the peers may not have started yet.
+        self.wait_until(|| !self.answers.borrow().is_empty()).await;
         let wait = timeout(WITNESS_WAIT, self.wait_until(is_awaited));
         wait.await.is_ok()
     }
