@@ -247,13 +247,13 @@ impl Cluster {
     }
 
     /// Waits for a node to exit, and checks its error.
-    fn assert_exits(&mut self, node: usize, reason: &str) {
+    fn assert_exits(&mut self, node: usize, reason: &str, remedy: &str) {
         self.run_for(2000);
         let process = self.processes.remove(&node).expect("the node was started");
         let error = process.error.take().expect("the node exits");
         assert!(error.contains(&format!("the disk of n{node} ")), "{error}");
         assert!(error.contains(reason), "{error}");
-        assert!(error.contains("current directory"), "{error}");
+        assert!(error.contains(remedy), "{error}");
     }
 
     /// Starts a node twice, and asserts that it is refused without a trace, and without having acknowledged anything.
@@ -276,7 +276,7 @@ impl Cluster {
             // A backup of the node's own disk has only stale messages, which a poll may return.
             requests.extend((reason != BEHIND).then(poll_all));
             let ids = Vec::from_iter(requests.into_iter().map(|body| self.request(node, body)));
-            self.assert_exits(node, reason);
+            self.assert_exits(node, reason, "current directory");
             for reply in ids.into_iter().filter_map(|id| self.replies[id].as_ref()) {
                 assert_eq!(reply["type"], "error", "{reply}");
             }
@@ -404,7 +404,7 @@ fn backup_that_starts_before_its_peers_waits_for_a_witness() {
             cluster.start([0]);
             cluster.run_for(8000);
             cluster.start(1..node_count);
-            cluster.assert_exits(0, BEHIND);
+            cluster.assert_exits(0, BEHIND, "current directory");
             cluster.swap_disk(0, &right_disk);
             cluster.start([0]);
             cluster.assert_healthy();
@@ -427,7 +427,7 @@ fn backup_that_has_started_stops_when_an_absent_witness_returns() {
         cluster.run_for(3000);
         cluster.kill([2]);
         cluster.start([1]);
-        cluster.assert_exits(0, BEHIND);
+        cluster.assert_exits(0, BEHIND, "Move this directory away");
         cluster.assert_refused(0, BEHIND);
         cluster.assert_has_all_messages(1);
     });
@@ -443,7 +443,7 @@ fn foreign_disk_is_refused_at_the_first_start_of_a_new_cluster() {
             assert_eq!(cluster.call(0, poll_all())["code"], 11);
             assert!(cluster.lin_kv.is_empty());
             cluster.start(1..node_count);
-            cluster.assert_exits(0, OUTVOTED);
+            cluster.assert_exits(0, OUTVOTED, "current directory");
             cluster.assert_refused(0, OUTVOTED);
             if node_count > 2 {
                 cluster.assert_healthy();
