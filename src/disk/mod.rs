@@ -1,4 +1,4 @@
-//! A node's disk, on which the [journal](crate::journal) and Raft keep their logs.
+//! A node's disk, on which the journal and Raft keep their logs.
 //!
 //! A [`Disk`] is a single file that supports two kinds of write: appending bytes, and replacing the
 //! whole contents. Appended bytes are durable once [`sync`](Disk::sync) has completed. If the node
