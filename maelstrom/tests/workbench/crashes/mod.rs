@@ -12,6 +12,7 @@ use crate::comparing::{
 };
 
 /// A node of txn-list-append without any replication. With the argument `disk`, it stores its lists before it replies.
+/// With `notes`, each reply to a transaction is followed by a message to the node itself.
 const LIST_NODE: &str = r#"
 import json, os, sys
 path, lists = os.environ["EDDY_DATA_DIR"] + "/lists", {}
@@ -20,6 +21,8 @@ if os.path.exists(path):
 for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]
+    if body["type"] == "note":
+        continue
     reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
     if body["type"] == "txn":
         for step in body["txn"]:
@@ -33,6 +36,8 @@ for line in sys.stdin:
             json.dump(lists, file)
         os.rename(path + ".new", path)
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+    if "notes" in sys.argv and body["type"] == "txn":
+        print(json.dumps({"src": "n0", "dest": "n0", "body": {"type": "note"}}), flush=True)
 "#;
 
 const SEARCH: &str =
@@ -76,6 +81,21 @@ fn write_on_disk_survives_although_one_node_holds_it() {
         0,
     );
     assert!(result["aimed-crashes"].as_u64().unwrap() >= 2, "{result:#}");
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn last_line_of_a_killed_process_is_not_blamed_on_the_next_one() {
+    if !can_simulate() {
+        return;
+    }
+    let search = SEARCH.replace("--seeds 2", "--seeds 10");
+    let command = format!("{search} --deny-warnings --json -- disk notes");
+    let result = run_eddy_json(&directory_with_list_node(), &command, 0);
+    assert!(
+        result["aimed-crashes"].as_u64().unwrap() >= 10,
+        "{result:#}"
+    );
 }
 
 #[test]

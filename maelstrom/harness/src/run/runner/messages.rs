@@ -242,6 +242,8 @@ impl Runner<'_> {
         if let Some(client) = self.calls.init_client(node)
             && dest != client
             && self.net.role(dest) != Role::Service
+            // In a simulation, a kill and a restart can come between two lines that the old process wrote together.
+            && self.nodes.states[node].restarted_at != Some(self.host.now())
         {
             let text = format!(
                 "a message to {}, while {} waits for the answer to init: {}",

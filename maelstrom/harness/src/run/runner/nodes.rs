@@ -40,7 +40,8 @@ pub(crate) struct Nodes {
 #[derive(Default)]
 pub(super) struct Node {
     is_down: bool,
-    has_restarted: bool,
+    /// When the current process started, in host time, unless it is the first.
+    pub restarted_at: Option<Duration>,
     pub symptoms: Symptoms,
     /// The client that sent the latest `init`.
     init_client: Option<EndpointId>,
@@ -78,7 +79,7 @@ impl Nodes {
     }
 
     pub(crate) fn has_restarted(&self, node: usize) -> bool {
-        self.states[node].has_restarted
+        self.states[node].restarted_at.is_some()
     }
 }
 
@@ -114,7 +115,7 @@ impl Runner<'_> {
             self.await_setup(node, client, self.nodes.init_timeout);
         }
         self.nodes.states[node] = Node {
-            has_restarted,
+            restarted_at: has_restarted.then(|| self.host.now()),
             init_client: Some(client),
             awaits_init: true,
             ..Node::default()
