@@ -100,12 +100,16 @@ pub(super) fn keep_fresh(dir: PathBuf) {
     thread::spawn(move || {
         loop {
             thread::sleep(REFRESH_INTERVAL);
-            // This needs no clock, and leaves no file that could be mistaken for data.
-            let marker = dir.join("alive");
-            let _ = fs::create_dir(&marker);
-            let _ = fs::remove_dir(&marker);
+            refresh(&dir);
         }
     });
+}
+
+/// Changes a directory in a way that needs no clock, and leaves no file that could pass for data.
+pub(super) fn refresh(dir: &Path) {
+    let marker = dir.join("alive");
+    let _ = fs::create_dir(&marker);
+    let _ = fs::remove_dir(&marker);
 }
 
 /// Removes the abandoned directories in `root` that have the same owner as `own_dir`. Their age

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep};
 
-use super::temp_dir::{MAX_AGE, TempDir, remove_abandoned};
+use super::temp_dir::{MAX_AGE, TempDir, refresh, remove_abandoned};
 use super::token::{Interruption, Search};
 use crate::disk::Lifetime;
 use crate::inbox::{Inbox, Setup};
@@ -305,6 +305,22 @@ fn directory_is_removed_only_if_it_is_old_and_unlocked() {
     clean_up_after(2 * MAX_AGE, root);
     assert!(abandoned.iter().all(|dir| !dir.exists()));
     assert!(kept.iter().all(|dir| dir.exists()));
+}
+
+#[test]
+fn idle_directory_is_kept_if_its_node_refreshed_it_before_dying() {
+    let root = tempfile::tempdir().unwrap();
+    let [refreshed, stale] = ["aa", "bb"].map(|number| {
+        let dir = create_dir(root.path(), &format!("glomers-node-{number:0>16}"));
+        let handle = File::open(&dir).unwrap();
+        let created_at = handle.metadata().unwrap().modified().unwrap();
+        handle.set_modified(created_at - 2 * MAX_AGE).unwrap();
+        dir
+    });
+    refresh(&refreshed);
+    clean_up_after(MAX_AGE / 2, root.path());
+    assert_eq!(fs::read_dir(refreshed).unwrap().count(), 0);
+    assert!(!stale.exists());
 }
 
 #[test]

@@ -19,3 +19,4 @@ mod simple;
 mod steps;
 mod swarm;
 mod under_faults;
+mod without_directory;

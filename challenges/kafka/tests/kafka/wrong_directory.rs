@@ -375,6 +375,25 @@ fn wrong_disk_is_refused_while_the_others_serve_and_the_right_or_an_empty_one_wo
     });
 }
 
+/// One node of two cannot commit, but it keeps running, and keeps its messages.
+#[test]
+fn wrong_disk_is_refused_in_a_cluster_of_two_and_its_peer_stays_up() {
+    for_seeds(2, |seed| {
+        for kind in WrongDisk::ALL {
+            for empties in [false, true] {
+                let (mut cluster, wrong_disk) = kind.prepare(seed, 2);
+                cluster.kill([0]);
+                let right_disk = cluster.swap_disk(0, &wrong_disk);
+                cluster.assert_refused(0, kind.reason(false));
+                cluster.assert_has_all_messages(1);
+                cluster.swap_disk(0, if empties { &[] } else { &right_disk });
+                cluster.start([0]);
+                cluster.assert_healthy();
+            }
+        }
+    });
+}
+
 #[test]
 fn wrong_disk_is_refused_under_a_new_lin_kv_and_the_others_wait_for_the_right_one() {
     for_seeds(2, |seed| {

@@ -130,8 +130,9 @@ impl Process {
         self.next_reply()
     }
 
-    /// Waits for a process that is stopping by itself, and returns its exit code and its log.
+    /// Ends the input of a process, waits until it exits, and returns its exit code and its log.
     pub fn wait_for_exit(mut self) -> (Option<i32>, String) {
+        drop(self.child.stdin.take());
         let stderr = self.child.stderr.take().expect("a pipe");
         let log = std::io::read_to_string(stderr).expect("the log is UTF-8");
         (self.child.wait().expect("the process exits").code(), log)
