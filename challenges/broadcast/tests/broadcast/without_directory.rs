@@ -1,13 +1,12 @@
 //! Tests where the real program keeps its data if nothing gives it a directory.
 
-use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use eddy_harness::tools::time_limit::TimeLimit;
+use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::{Value, json};
 use test_support::durability::{LinKv, Process};
@@ -20,8 +19,8 @@ fn open_terminal() -> (File, File) {
     grantpt(&keyboard).unwrap();
     unlockpt(&keyboard).unwrap();
     let path = ptsname(&keyboard, Vec::new()).unwrap();
-    let input = File::open(OsStr::from_bytes(path.as_bytes())).unwrap();
-    (keyboard.into(), input)
+    let input = open(path, OFlags::RDONLY | OFlags::NOCTTY, Mode::empty()).unwrap();
+    (keyboard.into(), input.into())
 }
 
 #[test]

@@ -521,17 +521,23 @@ fn others_wait_under_a_new_lin_kv_until_an_emptied_node_has_its_disk_back() {
 #[test]
 fn right_disk_that_follows_an_empty_one_waits_for_its_peers_under_a_new_lin_kv() {
     for_seeds(3, |seed| {
-        let mut cluster = Cluster::with_data(seed, 3);
-        cluster.end_test();
-        let right_disk = cluster.swap_disk(0, &[]);
-        cluster.start(0..3);
-        cluster.run_for(2000);
-        cluster.kill(0..3);
-        cluster.swap_disk(0, &right_disk);
-        cluster.start([0]);
-        cluster.run_for(2000);
-        cluster.start(1..3);
-        cluster.assert_healthy();
+        for node_count in [3, 5] {
+            let minority = 0..node_count / 2;
+            let mut cluster = Cluster::with_data(seed, node_count);
+            cluster.end_test();
+            let right_disks =
+                Vec::from_iter(minority.clone().map(|node| cluster.swap_disk(node, &[])));
+            cluster.start(0..node_count);
+            cluster.run_for(2000);
+            cluster.kill(0..node_count);
+            for (node, disk) in right_disks.iter().enumerate() {
+                cluster.swap_disk(node, disk);
+            }
+            cluster.start(minority.clone());
+            cluster.run_for(2000);
+            cluster.start(minority.end..node_count);
+            cluster.assert_healthy();
+        }
     });
 }
 

@@ -283,7 +283,7 @@ impl Registrar {
                 registration.incarnation = registration.incarnation.max(registered_count + 1);
                 self.become_witness(registration, entry.is_none());
                 // An entry for another disk is final, unless an empty directory was tried during a restore.
-                if entry.is_some() && !self.is_awaited().await {
+                if entry.is_some() && !self.is_awaited(cx).await {
                     return Err(self.refuse(cx, Refusal::NotLastStart));
                 }
                 self.restore(cx, records).await?;

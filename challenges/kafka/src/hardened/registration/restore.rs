@@ -7,14 +7,17 @@ use super::{ASK_INTERVAL, NodeEntry, Refusal, Registrar, WITNESS_WAIT, entry_key
 use crate::hardened::leadership::{self, Leadership};
 
 impl Registrar {
-    /// Returns whether a peer reports that it needs this disk to restore lin-kv, soon after the first has answered.
-    pub(super) async fn is_awaited(&self) -> bool {
+    /// Returns whether a peer reports that it needs this disk to restore lin-kv. Once a quorum has answered, counting
+    /// this node, the other peers have [`WITNESS_WAIT`] to do so.
+    pub(super) async fn is_awaited(&self, cx: &Context) -> bool {
         let is_awaited = || {
             let answers = self.answers.borrow();
             answers.values().any(|answer| answer.awaits_disk)
         };
-        // Silence says nothing, because the peers may not have started yet.
-        self.wait_until(|| !self.answers.borrow().is_empty()).await;
+        cx.log("lin-kv names another directory for this node, so it asks its peers which one they need");
+        // Silence says nothing, because peers may not have started yet, and a minority may have been emptied too.
+        let has_quorum = || self.answers.borrow().len() >= cx.nodes().len() / 2;
+        self.wait_until(|| is_awaited() || has_quorum()).await;
         let wait = timeout(WITNESS_WAIT, self.wait_until(is_awaited));
         wait.await.is_ok()
     }

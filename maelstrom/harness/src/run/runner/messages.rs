@@ -243,6 +243,7 @@ impl Runner<'_> {
             && dest != client
             && self.net.role(dest) != Role::Service
             // In a simulation, a kill and a restart can come between two lines that the old process wrote together.
+            // This also excuses an in-process node that is early only after a restart, because that takes no time.
             && self.nodes.states[node].restarted_at != Some(self.host.now())
         {
             let text = format!(
