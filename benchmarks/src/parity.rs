@@ -2,7 +2,7 @@
 //! same number of messages per operation.
 
 use anyhow::{Result, ensure};
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy::Test;
 use eddy::check::Verdict;
 use eddy::net::Latency;
@@ -26,7 +26,7 @@ pub(crate) fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
             let real_time_test =
                 broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
             let simulated_test = broadcast_test(seed)
-                .simulated(move |cx: &Context| strategy.node(cx, Windows::balanced()));
+                .simulated(move |cx: &Context| strategy.node(cx, Pace::BALANCED));
             let ratio = messages_per_op(real_time_test)? / messages_per_op(simulated_test)?;
             percent_differences.push(100.0 * (ratio - 1.0).abs());
         }

@@ -4,7 +4,7 @@
 
 use std::io::{self, Write, stdout};
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::check::Verdict;
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
@@ -45,23 +45,23 @@ fn main() -> io::Result<()> {
     ];
     for (name, strategy) in lesson_steps {
         let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
+            strategy.node(cx, Pace::BALANCED)
         });
         add_row(name, fault_free, partitioned)?;
     }
     let (fault_free, partitioned) = measure_with_and_without_partitions(|cx: &Context| {
-        Strategy::Simple.node(cx, Windows::balanced())
+        Strategy::Simple.node(cx, Pace::BALANCED)
     });
     add_row("simple", fault_free, partitioned)?;
-    // `Windows` limits how long a node may delay values in order to batch them.
+    // `Pace` limits how long a node may delay values in order to batch them.
     let batching_presets = [
-        ("frugal", Windows::frugal()),
-        ("balanced", Windows::balanced()),
-        ("swift", Windows::swift()),
+        ("frugal", Pace::FRUGAL),
+        ("balanced", Pace::BALANCED),
+        ("swift", Pace::Direct),
     ];
-    for (name, windows) in batching_presets {
+    for (name, pace) in batching_presets {
         let (fault_free, partitioned) = measure_with_and_without_partitions(move |cx: &Context| {
-            Strategy::Hardened.node(cx, windows)
+            Strategy::Hardened.node(cx, pace)
         });
         add_row(name, fault_free, partitioned)?;
     }
@@ -74,7 +74,7 @@ fn main() -> io::Result<()> {
     let varied_latencies = latencies.chain([exponential]).map(|latency| (25, latency));
     let varied_sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
     for (node_count, latency) in varied_latencies.chain(varied_sizes) {
-        let balanced = |cx: &Context| Strategy::Hardened.node(cx, Windows::balanced());
+        let balanced = |cx: &Context| Strategy::Hardened.node(cx, Pace::BALANCED);
         let metrics = measure(balanced, node_count, latency, false);
         writeln!(
             out,

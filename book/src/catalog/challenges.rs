@@ -61,7 +61,7 @@ pub fn all() -> Vec<Challenge> {
             "broadcast",
             workload::Broadcast,
             steps_from_enum(FIVE_NODES, |step: broadcast::Strategy, cx| {
-                step.node(cx, broadcast::Windows::balanced())
+                step.node(cx, broadcast::Pace::BALANCED)
             }),
         ),
         challenge(

@@ -104,7 +104,7 @@ fn maelstrom_network_model_has_same_latency_as_plain_simulation() {
     let reference_run = Simulation::new(1)
         .latency(Latency::constant(ms(100)))
         .nodes(5, |cx: &glomers::Context| {
-            broadcast::Strategy::Flood.node(cx, broadcast::Windows::balanced())
+            broadcast::Strategy::Flood.node(cx, broadcast::Pace::BALANCED)
         })
         .run_once(Load::of(Broadcast).rate(20.0).time_limit(secs(2)));
     let expected = reference_run

@@ -11,5 +11,5 @@ mod simple;
 mod strategy;
 mod watched;
 
-pub use dissemination::Windows;
+pub use dissemination::Pace;
 pub use strategy::Strategy;

@@ -8,11 +8,11 @@ use crate::programs::failover::{
     step1_incarnations, step2_heartbeats, step3_successor, step4_failover,
 };
 use crate::programs::{
-    step_durable, step1_flood, step2_retry, step3_gossip, step4_star, step5_batches, variant_timed,
-    variant_tree,
+    step_durable, step1_flood, step2_retry, step3_gossip, step4_star, step5_batches,
+    variant_clusters, variant_timed, variant_tree,
 };
 use crate::watched::watched;
-use crate::{Windows, simple};
+use crate::{Pace, simple};
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -35,6 +35,8 @@ pub enum Strategy {
     Durable,
     /// Schedule each batch to reach the hub just before the hub's next batch leaves.
     Timed,
+    /// Give each cluster of about √N nodes its own hub. Spreads the load, but is slower.
+    Clusters,
     /// Add incarnations to the simple solution, so that a leaf can restart.
     Incarnations,
     /// Add heartbeats, and log all values on all nodes, so that the hub can restart.
@@ -43,18 +45,18 @@ pub enum Strategy {
     Successor,
     /// Survive restarts, and gossip with the other leaves while the hub does not answer in time.
     Failover,
-    /// The hardened solution: a star with scheduled batches, and gossip while the hub does not answer in time.
+    /// The hardened solution: a star that keeps a given latency, and gossip while the hub does not answer in time.
     #[value(alias = "rounds")]
     Hardened,
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the hardened solution uses `windows`.
+    /// Creates a node that follows this strategy. Only the hardened solution uses `pace`.
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
-    pub fn node(self, cx: &Context, windows: Windows) -> Result<AnyNode> {
+    pub fn node(self, cx: &Context, pace: Pace) -> Result<AnyNode> {
         Ok(match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
             Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),
@@ -63,13 +65,14 @@ impl Strategy {
             Self::Tree => watched(variant_tree::MyNode::new(cx), |node| &node.values),
             Self::Batches => watched(step5_batches::MyNode::new(cx), |node| &node.values),
             Self::Timed => watched(variant_timed::MyNode::new(cx), |node| &node.values),
+            Self::Clusters => watched(variant_clusters::MyNode::new(cx), |node| &node.values),
             Self::Simple => AnyNode::new(simple::Broadcast::default()),
             Self::Durable => AnyNode::new(step_durable::MyNode::new(cx)?),
             Self::Incarnations => watched(step1_incarnations::MyNode::new(cx), |node| &node.seen),
             Self::Heartbeats => watched(step2_heartbeats::MyNode::new(cx), |node| &node.seen),
             Self::Successor => watched(step3_successor::MyNode::new(cx), |node| &node.seen),
             Self::Failover => watched(step4_failover::MyNode::new(cx), |node| &node.seen),
-            Self::Hardened => AnyNode::new(Broadcast::open(cx, windows)?),
+            Self::Hardened => AnyNode::new(Broadcast::open(cx, pace)?),
         })
     }
 }

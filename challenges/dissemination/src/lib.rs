@@ -1,117 +1,98 @@
-//! Reliable broadcast: delivers every published value to all other nodes, in batches over a star topology.
+//! Reliable broadcast: delivers every value that a node publishes to all other nodes.
 //!
-//! A node [publishes](Dissemination::publish) values, and every other node receives each value once, in publication
-//! order. This guarantee holds despite lost, duplicated or reordered messages, network partitions, and crashes of any
-//! or all nodes. Each node stores the values on its disk before it sends them or replies to a client.
-//! The solutions to `broadcast`, `g-set`, `pn-counter` and `txn-rw-register` all use this crate.
+//! The first node is the *hub*, and the others are *leaves*. A value travels in four steps, which
+//! are all in this file:
+//!
+//! 1. A leaf adds the value to its log ([`Dissemination::publish`]).
+//! 2. The leaf sends its new values to the hub, just in time for the next round (`Leaf::flush`).
+//! 3. The hub adds them to its own log (`Hub::receive`).
+//! 4. The hub sends its new values to every leaf, which is a *round* (`Hub::send_round`).
+//!
+//! The other files can be read in this order:
+//!
+//! | file | question |
+//! |---|---|
+//! | `log.rs` | What does a node keep? |
+//! | `link.rs` | How does it know what a peer lacks? |
+//! | `failover.rs` | What happens if a message is lost, or the hub dies? |
+//! | `pace.rs` | How long may a value wait, and when is a message late? |
+//! | `journal.rs` | What survives a crash? |
 //!
 //! ```no_run
-//! use dissemination::{Dissemination, Gossip, Windows};
+//! use dissemination::{Dissemination, Gossip, Pace};
 //! use glomers::prelude::*;
 //!
 //! #[derive(Deserialize)]
 //! #[serde(rename_all = "snake_case")]
 //! enum Request { Add { element: i64 }, Gossip(Gossip<i64>) }
 //!
-//! struct Set { dissemination: Dissemination<i64> }
+//! struct Printer(Dissemination<i64>);
 //!
-//! impl Node for Set {
+//! impl Node for Printer {
 //!     type Request = Request;
 //!     type Reply = Option<Value>;
 //!
 //!     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Value>> {
 //!         match request {
 //!             Request::Add { element } => {
-//!                 self.dissemination.publish(element);
-//!                 Ok(Some(serde_json::json!({ "type": "add_ok" })))
+//!                 self.0.publish(element);
+//!                 Ok(Some(json!({ "type": "add_ok" })))
 //!             }
 //!             Request::Gossip(gossip) => {
-//!                 for (_origin, _element) in self.dissemination.handle(cx.sender(), gossip) {
-//!                     // Add the element to the set.
-//!                 }
+//!                 eprintln!("received {:?}", self.0.receive(cx.sender(), gossip));
 //!                 Ok(None)
 //!             }
 //!         }
 //!     }
 //!
-//!     async fn background(&self, cx: &Context) {
-//!         cx.wait_for_cluster().await;
-//!         self.dissemination.run(cx).await;
+//!     async fn background(&self, _: &Context) {
+//!         self.0.run().await;
 //!     }
 //! }
 //!
 //! fn main() -> std::process::ExitCode {
-//!     run(|cx| {
-//!         let dissemination = Dissemination::open(cx, "set", Windows::balanced(), |_origin, _element| {
-//!             // Add the stored element to the set.
-//!         })?;
-//!         Ok::<_, Error>(Set { dissemination })
-//!     })
+//!     let restore = |element: &i64| eprintln!("stored {element}");
+//!     run(move |cx| Dissemination::open(cx, "set", Pace::BALANCED, restore).map(Printer))
 //! }
 //! ```
-//!
-//! # How it works
-//!
-//! Read the source in three parts. You can stop after any of them.
-//!
-//! 1. **The fast path.** Each origin numbers its values (`logs`) and sends them to the *hub*, which
-//!    forwards them to all nodes in batches called *rounds* (`star`). Nothing is sent twice.
-//! 2. **The repairs** (`repair`). A node that misses something compares its logs with the hub's. If
-//!    the hub does not answer in time (`rtt`), the node compares them with its peers' until it does.
-//! 3. **Variants of the fast path**, which you can skip. `scale` runs only in clusters of more than
-//!    64 nodes, and `direct` only if [`Windows::direct`] asks for delivery in one hop.
-//!
-//! `replica` runs the repairs beside one fast path, and `gossip` is the wire format of both.
-//! `durable` copies the logs to the node's journal.
-//! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
-//!
-//! The crate's `README.md` explains the design. `challenges/broadcast/FAILOVER.md` builds the star
-//! and a simpler fallback in one file. Read it first.
 
-mod direct;
-mod durable;
-mod gossip;
-mod layout;
-mod logs;
-mod protocol;
-mod reassembly;
-mod repair;
-mod replica;
-mod rtt;
-mod scale;
-mod star;
-mod state;
-#[cfg(test)]
-mod tests;
-mod timing;
-mod windows;
+mod failover;
+mod journal;
+mod link;
+mod log;
+mod pace;
 
 use std::cell::RefCell;
+use std::time::Duration;
 
-use glomers::{Context, NodeId, Result};
-use rand::RngExt;
+use glomers::{Context, Result};
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::timeout;
 
-pub use gossip::Gossip;
-pub use logs::{Item, Origin};
-pub use windows::Windows;
+pub use link::Gossip;
+pub use log::{Item, Origin};
+pub use pace::Pace;
 
-use durable::{StoredLogs, all_values};
-use logs::Logs;
-use replica::Replica;
+use failover::{RollCall, Watch};
+use link::{Arrival, HUB, Kind, Links, Note, Round};
+use pace::{MIN_PROMISE, Pacer, REPAIR_ROUND, Time, heartbeat_interval, next_tick};
 
-/// One node's instance of the reliable broadcast protocol.
+/// One node's part in the broadcast.
 pub struct Dissemination<T: Item> {
     cx: Context,
-    replica: RefCell<Replica<T>>,
-    stored: StoredLogs,
-    state_changed: Notify,
+    links: RefCell<Links<T>>,
+    role: RefCell<Role>,
+    /// Wakes [`Dissemination::run`], because a message may now be due earlier.
+    changed: Notify,
+}
+
+enum Role {
+    Hub(Hub),
+    Leaf(Leaf),
 }
 
 impl<T: Item> Dissemination<T> {
-    /// Creates the protocol state for this node, and passes each value in its journal to `deliver`, except for
-    /// superseded ones. Nothing is sent until [`run`](Dissemination::run) is polled.
+    /// Opens the node's journal, and passes each stored value to `restore`.
     ///
     /// # Errors
     ///
@@ -119,88 +100,336 @@ impl<T: Item> Dissemination<T> {
     pub fn open(
         cx: &Context,
         journal_name: &'static str,
-        windows: Windows,
-        mut deliver: impl FnMut(Origin, T),
+        pace: Pace,
+        restore: impl FnMut(&T),
     ) -> Result<Self> {
-        let nodes = cx.nodes();
-        let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
-        let origin = Origin {
-            node: me,
-            incarnation: cx.rng().random(),
+        let log = journal::open(cx, journal_name)?;
+        log.values().for_each(restore);
+        let links = Links::new(cx, log);
+        let pacer = Pacer::new(cx, pace);
+        let role = if links.origin.node == HUB {
+            Role::Hub(Hub::new(pacer))
+        } else {
+            Role::Leaf(Leaf::new(pacer, &links))
         };
-        let mut logs = Logs::new();
-        let stored = StoredLogs::open(cx, journal_name, &mut logs)?;
-        all_values(&logs).for_each(|(origin, value)| deliver(origin, value));
-        let replica = Replica::new(origin, logs, nodes.len(), windows, Instant::now());
         Ok(Self {
             cx: cx.clone(),
-            replica: RefCell::new(replica),
-            stored,
-            state_changed: Notify::new(),
+            links: RefCell::new(links),
+            role: RefCell::new(role),
+            changed: Notify::new(),
         })
     }
 
-    /// Publishes a value to all other nodes. The value is on the disk before the node sends any later message.
-    pub fn publish(&self, value: T) {
-        let mut replica = self.replica.borrow_mut();
-        replica.publish(value, Instant::now());
-        self.stored.store_new_values(&self.cx, &replica.state.logs);
-        self.state_changed.notify_one();
+    /// Publishes a value to all other nodes. It is on the disk before any later message leaves this node.
+    /// Returns `false`, and does nothing, if the node already has the value or a newer one.
+    pub fn publish(&self, value: T) -> bool {
+        let links = &mut *self.links.borrow_mut();
+        if !links.add_own(&value) {
+            return false;
+        }
+        match &mut *self.role.borrow_mut() {
+            Role::Hub(hub) => hub.schedule_round(hub.pacer.plan().direct, links.now()),
+            Role::Leaf(leaf) => _ = leaf.unsent_since.get_or_insert(links.now()),
+        }
+        self.changed.notify_one();
+        true
     }
 
-    /// Handles a message from another node, and returns the values that are new to this node. Each value is returned
-    /// once, in the order in which its origin published it. The result normally excludes this node's own values, but it
-    /// can include values that this node published before it lost its disk.
-    ///
-    /// The message is ignored if `sender` is not another node of the cluster.
-    pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
-        let mut replica = self.replica.borrow_mut();
-        let from = node_index(self.cx.nodes(), sender);
-        let Some(from) = from.filter(|&from| from != replica.origin.node) else {
+    /// Handles a message, and returns the values that are new to this node. Values arrive in any order.
+    /// The message is ignored unless `sender` is another node of the cluster.
+    pub fn receive(&self, sender: &str, gossip: Gossip<T>) -> Vec<T> {
+        let links = &mut *self.links.borrow_mut();
+        let Some(peer) = links.find_peer(sender) else {
             return Vec::new();
         };
-        let new_values = replica.receive(from, gossip, Instant::now());
-        self.stored.store_new_values(&self.cx, &replica.state.logs);
-        self.state_changed.notify_one();
+        let (new_values, arrival) = links.receive(peer, gossip);
+        match (&mut *self.role.borrow_mut(), arrival) {
+            (Role::Hub(hub), Some(arrival)) => hub.receive(&arrival, links),
+            (Role::Leaf(leaf), Some(arrival)) => leaf.receive(&arrival, links),
+            // The values have bypassed the hub. Their sender may die before the hub has them too.
+            (Role::Leaf(leaf), None) => leaf.relay_by(links.now() + 2 * REPAIR_ROUND),
+            (Role::Hub(hub), None) => hub.schedule_round(None, links.now()),
+        }
+        self.changed.notify_one();
         new_values
     }
 
-    /// Sends messages when they are due. Call this from the node's `background` method. It never returns.
-    pub async fn run(&self, cx: &Context) {
+    /// Sends each message when it is due. Call this from the node's `background` method. It never returns.
+    pub async fn run(&self) {
+        self.cx.wait_for_cluster().await;
         loop {
-            let outgoing = self.replica.borrow_mut().poll(Instant::now());
-            for (peer, gossip) in outgoing {
-                cx.send(&cx.nodes()[peer], &gossip);
-            }
-            let deadline = self.replica.borrow().next_deadline();
-            tokio::select! {
-                biased;
-                () = self.state_changed.notified() => {}
-                () = sleep_until_deadline(deadline) => {}
-            }
+            let pause = self.send_due_messages();
+            _ = timeout(pause, self.changed.notified()).await;
         }
     }
 
-    /// Returns this node's origin, which identifies it as the publisher of its values. The node gets a new origin when
-    /// it restarts.
+    /// Returns the time until the next message is due. Every deadline follows from the node's state, so there
+    /// are no timers to cancel.
+    fn send_due_messages(&self) -> Duration {
+        let links = &mut *self.links.borrow_mut();
+        let next_deadline = match &mut *self.role.borrow_mut() {
+            Role::Hub(hub) => hub.poll(links),
+            Role::Leaf(leaf) => leaf.poll(links),
+        };
+        next_deadline.saturating_sub(links.now())
+    }
+
+    /// Returns the name of this run of the node.
     pub fn origin(&self) -> Origin {
-        self.replica.borrow().origin
+        self.links.borrow().origin
     }
 }
 
-/// Returns the index of the node called `name`, or `None` if there is no such node. Node `n3` is usually at index 3, so
-/// this function first tries the number in the name as an index. If that fails, it searches the list.
-fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
-    let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
-    let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
-    let index_from_name = digits.parse().ok().filter(has_name);
-    index_from_name.or_else(|| nodes.iter().position(|node| **node == *name))
+/// A node that sends its values to the hub.
+struct Leaf {
+    pacer: Pacer,
+    /// When the oldest value that this node has not sent yet was published.
+    unsent_since: Option<Time>,
+    /// When to pass on the values that other leaves have sent here.
+    relay_at: Option<Time>,
+    /// The end of the log at the last flush.
+    flushed: u64,
+    flushed_at: Option<Time>,
+    /// When the hub's next round will arrive, if this leaf should hold its values back for it.
+    next_round: Option<Time>,
+    /// Notices when the hub fails, and then turns to the other leaves.
+    watch: Watch,
 }
 
-/// Sleeps until `deadline`, or forever if it is `None`.
-async fn sleep_until_deadline(deadline: Option<Instant>) {
-    match deadline {
-        Some(deadline) => sleep_until(deadline).await,
-        None => std::future::pending().await,
+impl Leaf {
+    fn new<T: Item>(pacer: Pacer, links: &Links<T>) -> Self {
+        Self {
+            pacer,
+            unsent_since: None,
+            relay_at: None,
+            flushed: links.log.end(),
+            flushed_at: None,
+            next_round: None,
+            watch: Watch::new(),
+        }
+    }
+
+    /// Sends what is due, and returns when to call this again.
+    fn poll<T: Item>(&mut self, links: &mut Links<T>) -> Time {
+        if self.watch.is_stranded() {
+            self.pacer.guess(links.round_trips.network());
+        }
+        if self.flush_at().is_some_and(|at| at <= links.now()) {
+            self.flush(links, false);
+        }
+        let check_at = self.watch.poll(links);
+        self.flush_at().map_or(check_at, |at| at.min(check_at))
+    }
+
+    fn flush_at(&self) -> Option<Time> {
+        let own_values_at = self.unsent_since.map(|since| self.hold_until(since));
+        own_values_at.into_iter().chain(self.relay_at).min()
+    }
+
+    /// Returns when to send a value that has waited here since `since`. A value that reaches the hub early
+    /// only waits there. It might as well wait here, where later values can share its message.
+    fn hold_until(&self, since: Time) -> Time {
+        let plan = self.pacer.plan();
+        if let Some(wait) = plan.direct {
+            return since + wait;
+        }
+        let (Some(next_round), Some(lead)) = (self.next_round, plan.lead) else {
+            return since;
+        };
+        // A message catches the round that arrives here one round trip later. The lead covers small delays.
+        let ahead = self.pacer.round_trip() + lead;
+        // The round for which this leaf has just flushed needs no second message.
+        let earliest = self.flushed_at.map_or(since, |at| since.max(at + lead));
+        let last_moment = next_tick(next_round, plan.round, earliest + ahead) - ahead;
+        last_moment.min(since + plan.round)
+    }
+
+    fn relay_by(&mut self, deadline: Time) {
+        self.relay_at = Some(self.relay_at.map_or(deadline, |at| at.min(deadline)));
+    }
+
+    /// Sends the new values to the hub, and this node's own values to all other leaves too if two hops are
+    /// too slow. A leaf that is `called` replies even without values.
+    fn flush<T: Item>(&mut self, links: &mut Links<T>, is_called: bool) {
+        let now = links.now();
+        let plan = self.pacer.plan();
+        let waited = self.unsent_since.take().map(|since| now - since);
+        self.relay_at = None;
+        if plan.direct.is_some() {
+            links.send_directly(self.flushed, self.watch.is_stranded());
+        }
+        self.flushed = links.log.end();
+        self.flushed_at = Some(now);
+
+        let has_news = links.has_news_for_hub();
+        if self.watch.is_stranded() || !(has_news || is_called) {
+            return;
+        }
+        // To keep a latency, the leaf and the hub share one round of waiting.
+        let may_wait = waited
+            .filter(|_| plan.window.is_some())
+            .map(|waited| plan.round.saturating_sub(waited).into());
+        links.send_news(HUB, &Note::Leaf { may_wait });
+        if has_news {
+            self.watch.expect_ack(links.log.end(), now + plan.round);
+        }
+    }
+
+    /// Reacts to a batch, whose values are already in the log.
+    fn receive<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
+        let now = links.now();
+        let was_stranded = self.watch.is_stranded();
+        self.watch.receive(arrival, links);
+        let Note::Hub(round) = &arrival.note else {
+            if arrival.has_new_values {
+                self.relay_by(self.hold_until(now));
+            }
+            return;
+        };
+        if self.watch.is_stranded() {
+            return;
+        }
+        self.pacer.update(round.network, now);
+        self.next_round = round.next.map(|next| now + next.into());
+        if round.is_roll_call || was_stranded {
+            self.flush(links, round.is_roll_call);
+        }
+    }
+}
+
+/// The node that relays the values of all others.
+struct Hub {
+    pacer: Pacer,
+    /// When the values in the log, or the acknowledgements for them, must leave.
+    due_at: Option<Time>,
+    /// The time of the next regular round, and the interval of those after it.
+    tick: Time,
+    interval: Duration,
+    /// Whether the leaves hold their values back for the regular rounds.
+    are_leaves_holding: bool,
+    /// When the leaves expect a round at the latest, even an empty one.
+    promised_at: Time,
+    /// Whether the last round was empty, so that the leaves expect only a heartbeat.
+    is_idle: bool,
+    roll_call: Option<RollCall>,
+}
+
+impl Hub {
+    /// Creates a hub that starts with a round. The leaves' replies measure the network.
+    fn new(pacer: Pacer) -> Self {
+        Self {
+            interval: pacer.plan().round,
+            pacer,
+            due_at: Some(Time::ZERO),
+            tick: Time::ZERO,
+            are_leaves_holding: false,
+            promised_at: Time::ZERO,
+            is_idle: true,
+            roll_call: None,
+        }
+    }
+
+    /// Reacts to a batch, whose values are already in the log.
+    fn receive<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
+        let now = links.now();
+        let was_direct = self.pacer.plan().direct.is_some();
+        let network = links.round_trips.network_of(links.leaves().len());
+        self.pacer.update(network, now);
+        if was_direct && self.pacer.plan().direct.is_none() {
+            // Until they hear that two hops fit, the leaves send every value to every node.
+            self.schedule_round(Some(Duration::ZERO), now);
+        }
+        if arrival.kind == Kind::Ask {
+            links.answer(arrival, Note::Hub(self.announcement(now)));
+        }
+        // Even values that the hub already had need a round, because it acknowledges them.
+        let needs_ack = arrival.kind == Kind::News && arrival.has_values;
+        if let Note::Leaf { may_wait } = arrival.note
+            && (arrival.has_new_values || needs_ack)
+        {
+            self.schedule_round(may_wait.map(Duration::from), now);
+        }
+    }
+
+    /// Makes sure that a round leaves within `may_wait`. That is normally the next regular round. But values
+    /// that have just missed theirs get an extra round, and an idle hub does not wait at all.
+    fn schedule_round(&mut self, may_wait: Option<Duration>, now: Time) {
+        self.tick = next_tick(self.tick, self.interval, now);
+        let plan = self.pacer.plan();
+        let is_in_time = plan.window.is_some_and(|window| self.tick <= now + window);
+        let due_at = if self.is_idle {
+            now
+        } else if self.are_leaves_holding && is_in_time {
+            self.tick
+        } else {
+            self.tick.min(now + may_wait.unwrap_or(plan.round))
+        };
+        self.due_at = Some(self.due_at.map_or(due_at, |at| at.min(due_at)));
+    }
+
+    /// Sends what is due, and returns when to call this again.
+    fn poll<T: Item>(&mut self, links: &mut Links<T>) -> Time {
+        let now = links.now();
+        if self.round_at() <= now {
+            self.send_round(links);
+        }
+        if let Some(roll_call) = self.roll_call.take_if(|call| call.ends_at <= now) {
+            roll_call.send_helpers(self.announcement(now), links);
+        }
+        let round_at = self.round_at();
+        self.roll_call
+            .as_ref()
+            .map_or(round_at, |call| call.ends_at.min(round_at))
+    }
+
+    fn round_at(&self) -> Time {
+        self.due_at
+            .map_or(self.promised_at, |at| at.min(self.promised_at))
+    }
+
+    /// Sends each leaf the values that it has not been sent yet, and promises another round.
+    fn send_round<T: Item>(&mut self, links: &mut Links<T>) {
+        let now = links.now();
+        let plan = self.pacer.plan();
+        let was_idle = self.is_idle;
+        self.is_idle = self.due_at.take().is_none();
+
+        // An extra round must not move the regular round for which the leaves are holding values.
+        if was_idle || !self.are_leaves_holding || self.tick <= now {
+            self.tick = now + plan.round;
+            self.interval = plan.round;
+            self.are_leaves_holding = self
+                .pacer
+                .should_hold(links.log.end(), links.leaves().len());
+        }
+        self.promised_at = if self.is_idle {
+            now + heartbeat_interval(links.leaves().len())
+        } else {
+            self.tick.max(now + MIN_PROMISE)
+        };
+
+        // No leaf expects the first round after a pause, so no leaf would miss it.
+        let is_roll_call = was_idle && !self.is_idle;
+        if is_roll_call {
+            self.roll_call.get_or_insert_with(|| RollCall::begin(links));
+        }
+        let note = Note::Hub(Round {
+            is_roll_call,
+            ..self.announcement(now)
+        });
+        for leaf in links.leaves() {
+            links.send_news(leaf, &note);
+        }
+    }
+
+    fn announcement(&self, now: Time) -> Round {
+        let next = next_tick(self.tick, self.interval, now) - now;
+        Round {
+            within: self.promised_at.saturating_sub(now).into(),
+            next: (self.are_leaves_holding && !self.is_idle).then(|| next.into()),
+            network: self.pacer.measured(),
+            is_roll_call: false,
+            unreached: Vec::new(),
+        }
     }
 }

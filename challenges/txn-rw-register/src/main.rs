@@ -1,7 +1,7 @@
 //! The `txn-rw-register` binary. It runs the hardened solution, unless `--strategy` selects another program.
 //!
 //! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, and gossips through the star in
-//! `challenges/dissemination/src/star/mod.rs`.
+//! `challenges/dissemination/src/lib.rs`.
 
 use std::process::ExitCode;
 use std::time::Duration;

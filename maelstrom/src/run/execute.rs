@@ -318,7 +318,7 @@ impl<'a> Execution<'a> {
 
 #[cfg(test)]
 mod tests {
-    use broadcast::{Strategy, Windows};
+    use broadcast::{Pace, Strategy};
     use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
     use glomers::Context;
 
@@ -329,7 +329,7 @@ mod tests {
         let options = "-w broadcast --bin /bin/sh --time-limit 20 --rate 10 --nemesis partition";
         let spec = TestSpec::example(options).unwrap();
         let plan = RunPlan::new(&spec, Seed(6)).unwrap();
-        let factory = NodeFactory::new(move |cx: &Context| strategy.node(cx, Windows::balanced()));
+        let factory = NodeFactory::new(move |cx: &Context| strategy.node(cx, Pace::BALANCED));
         let mut host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(6)).unwrap();
         spec.monitor.status().wants_check = true;
         plan.execute(plan.runner_plan(), &mut host, &mut NoopObserver);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy::nemesis::{Fault, Faults, Partition, Schedule};
 use eddy::net::Latency;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
@@ -43,9 +43,7 @@ for line in sys.stdin:
 
 fn run(strategy: Strategy, faults: impl IntoIterator<Item = Schedule>) -> Run {
     let simulation = Simulation::new(1)
-        .nodes(5, move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
-        })
+        .nodes(5, move |cx: &Context| strategy.node(cx, Pace::BALANCED))
         .latency(Latency::constant(ms(10)));
     let run = faults
         .into_iter()

@@ -1,18 +1,18 @@
 //! The hardened solution to the broadcast challenge. Unlike the simple solution, it recovers from node failures.
 //!
-//! One node, the *hub*, periodically relays batches of broadcast values to all other nodes. Acknowledgements are
-//! piggybacked on the batches, and a node that the hub does not serve in time exchanges values with its peers.
+//! One node, the *hub*, relays batches of broadcast values to all other nodes, as rarely as `--max-latency` allows.
+//! A node that the hub does not serve in time exchanges values with its peers.
 //!
 //! This protocol lives in the [`dissemination`] crate, because other challenges need it too. That crate also
-//! writes the values to the node's disk. This module keeps them in a set and replies to clients.
-//! `FAILOVER.md` builds the main ideas in one file, and ends with a map of that crate.
+//! writes the values to the node's disk. This module lists them for clients.
+//! `FAILOVER.md` builds the main ideas in one file, and ends by following a value through that crate.
 
 pub(crate) mod values;
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use dissemination::{Dissemination, Gossip, Windows};
+use dissemination::{Dissemination, Gossip, Pace};
 use glomers::prelude::*;
 use serde_json::value::RawValue;
 
@@ -44,13 +44,11 @@ pub(crate) struct Broadcast {
 }
 
 impl Broadcast {
-    /// Creates a node with the values on its disk. `windows` limits how long the node may delay a value in order to batch
-    /// it with other values.
-    pub(crate) fn open(cx: &Context, windows: Windows) -> Result<Self> {
+    /// Creates a node with the values on its disk. `pace` decides how long a value may wait for others.
+    pub(crate) fn open(cx: &Context, pace: Pace) -> Result<Self> {
         let mut values = Values::default();
-        let dissemination = Dissemination::open(cx, "broadcast", windows, |_, value| {
-            _ = values.insert(value)
-        })?;
+        let dissemination =
+            Dissemination::open(cx, "broadcast", pace, |&value| values.push(value))?;
         Ok(Self {
             values: RefCell::new(values),
             dissemination,
@@ -67,9 +65,8 @@ impl Node for Broadcast {
         let reply = match request {
             Request::Topology => Some(Reply::TopologyOk),
             Request::Broadcast { message } => {
-                // Publish only new values; a known value has already been published.
-                if self.values.borrow_mut().insert(message) {
-                    self.dissemination.publish(message);
+                if self.dissemination.publish(message) {
+                    self.values.borrow_mut().push(message);
                 }
                 Some(Reply::BroadcastOk)
             }
@@ -79,8 +76,8 @@ impl Node for Broadcast {
             Request::Gossip(gossip) => {
                 cx.refuse_clients()?;
                 let mut values = self.values.borrow_mut();
-                for (_origin, value) in self.dissemination.handle(cx.sender(), gossip) {
-                    values.insert(value);
+                for value in self.dissemination.receive(cx.sender(), gossip) {
+                    values.push(value);
                 }
                 None
             }
@@ -90,8 +87,7 @@ impl Node for Broadcast {
         Ok(reply)
     }
 
-    async fn background(&self, cx: &Context) {
-        cx.wait_for_cluster().await;
-        self.dissemination.run(cx).await;
+    async fn background(&self, _: &Context) {
+        self.dissemination.run().await;
     }
 }

@@ -1,6 +1,5 @@
 //! Stores the values that a node has received, and caches their JSON form to speed up reads.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use glomers::Context;
@@ -11,27 +10,22 @@ use serde_json::value::{RawValue, to_raw_value};
 /// only by its size. Challenges 3d and 3e broadcast about 1,000 values.
 const MAX_DISPLAYED_VALUES: usize = 2000;
 
-/// A set of values that preserves arrival order.
+/// The values in the order of their arrival.
 ///
 /// The reply to a `read` request lists all values. New values arrive in batches, so the list often stays the same for
 /// many reads. It is serialized at most once per change, and the replies share the cached JSON.
 #[derive(Default)]
 pub(crate) struct Values {
-    set: BTreeSet<i64>,
     arrival_order: Vec<i64>,
     /// `arrival_order` as JSON, or `None` if it has not been serialized since the last change.
     cached_json: Option<Rc<RawValue>>,
 }
 
 impl Values {
-    /// Adds a value. Returns whether it is new.
-    pub(crate) fn insert(&mut self, value: i64) -> bool {
-        let is_new = self.set.insert(value);
-        if is_new {
-            self.arrival_order.push(value);
-            self.cached_json = None;
-        }
-        is_new
+    /// Adds a new value.
+    pub(crate) fn push(&mut self, value: i64) {
+        self.arrival_order.push(value);
+        self.cached_json = None;
     }
 
     /// Returns all values as a JSON array.
@@ -45,7 +39,7 @@ impl Values {
 
     /// Reports this node's values to the test harness, which displays them live and in replays.
     pub(crate) fn show(&mut self, cx: &Context) {
-        cx.show(|| match self.set.len() {
+        cx.show(|| match self.arrival_order.len() {
             ..=MAX_DISPLAYED_VALUES => State::Has(self.as_json()),
             count => State::Count(count),
         });

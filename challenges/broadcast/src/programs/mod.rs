@@ -10,5 +10,6 @@ pub mod step3_gossip;
 pub mod step4_star;
 pub mod step5_batches;
 pub mod step_durable;
+pub mod variant_clusters;
 pub mod variant_timed;
 pub mod variant_tree;

@@ -1,7 +1,7 @@
 //! Tests each broadcast strategy against the *adversary*. The adversary is a nemesis that watches the run
 //! to find the coordinating node, and then attacks that node.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 
@@ -21,7 +21,7 @@ fn run_strategy(config: &Configuration, strategy: Strategy) -> Run {
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| {
-            strategy.node(without_disk(cx), Windows::balanced())
+            strategy.node(without_disk(cx), Pace::BALANCED)
         })
         .run(config.load())
 }
@@ -32,10 +32,10 @@ fn assert_strategy_survives(strategy: Strategy) {
     });
 }
 
-/// `crate::swarm::run` runs the `Rounds` strategy with randomly chosen batching settings.
+/// `crate::swarm::run` runs the hardened solution at a randomly chosen pace.
 #[test]
 #[ignore = "a long search"]
-fn rounds_strategy_survives_the_adversary() {
+fn hardened_solution_survives_the_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
 }
 
@@ -55,6 +55,12 @@ fn failover_strategy_survives_the_adversary() {
 #[ignore = "a long search"]
 fn timed_strategy_survives_the_adversary() {
     assert_strategy_survives(Strategy::Timed);
+}
+
+#[test]
+#[ignore = "a long search"]
+fn clusters_strategy_survives_the_adversary() {
+    assert_strategy_survives(Strategy::Clusters);
 }
 
 #[test]

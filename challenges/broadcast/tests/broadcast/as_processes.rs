@@ -6,7 +6,7 @@
 //! The real processes take 16 s and are mostly idle. Tests start in alphabetical order, so this module's name lets the
 //! simulated tests run during that time.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::Test;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{ms, secs};
@@ -27,7 +27,7 @@ fn solution_passes_both_as_real_processes_and_in_simulation() {
     let real_process_test =
         test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
     let simulated_test =
-        test().simulated(|cx: &Context| Strategy::Hardened.node(cx, Windows::balanced()));
+        test().simulated(|cx: &Context| Strategy::Hardened.node(cx, Pace::BALANCED));
     for test in [real_process_test, simulated_test] {
         let run = test.run().expect("the test can run");
         run.assert_valid();

@@ -1,6 +1,6 @@
-//! Tests the hardened solution on a busy machine, and prints the costs that the README of `dissemination` compares.
+//! Tests the hardened solution on a busy machine, and prints its costs in several scenarios.
 
-use broadcast::Windows;
+use broadcast::Pace;
 use eddy_harness::nemesis::{Delays, Fault, Partition, PartitionKind};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
@@ -20,7 +20,7 @@ fn on_busy_machine(simulation: Simulation) -> Simulation {
 #[test]
 fn busy_machine_meets_challenge_3d() {
     for_each_seed(|seed| {
-        let run = on_busy_machine(cluster(seed, 25, Windows::balanced())).run(load());
+        let run = on_busy_machine(cluster(seed, 25, Pace::BALANCED)).run(load());
         run.assert_valid();
         assert!(run.net().delayed > 500, "too few messages were delayed");
         let median = run.stable_latency(0.5);
@@ -44,9 +44,9 @@ fn print_costs_on_demand() {
     let ring: Faults = |cluster| {
         cluster.nemesis(Partition::of([PartitionKind::MajoritiesRing]).between(secs(4), secs(12)))
     };
-    let balanced = Windows::balanced();
-    let frugal = Windows::frugal();
-    let scenarios: [(&str, Windows, Faults); 9] = [
+    let balanced = Pace::BALANCED;
+    let frugal = Pace::FRUGAL;
+    let scenarios: [(&str, Pace, Faults); 9] = [
         ("3d", balanced, |cluster| cluster),
         ("3d, busy machine", balanced, on_busy_machine),
         ("3d, slow start", balanced, slow_start),
@@ -57,9 +57,9 @@ fn print_costs_on_demand() {
         ("3e, busy machine", frugal, on_busy_machine),
         ("3e, halves", frugal, halves),
     ];
-    for (name, windows, faults) in scenarios {
+    for (name, pace, faults) in scenarios {
         let runs = [0, 1, 2].map(|seed| {
-            faults(cluster(Seed(seed), 25, windows))
+            faults(cluster(Seed(seed), 25, pace))
                 .record_all_messages()
                 .run(load())
         });

@@ -1,12 +1,12 @@
 //! Tests Fly.io's challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles. A
-//! *profile* is a preset of batching delays (`Windows`). Longer delays save messages but increase latency.
+//! *profile* is a name for a `Pace`.
 //!
 //! The latency of a value is the time from the `broadcast_ok` reply until every node has the value. These tests compute
 //! the latency from the recorded messages.
 
 use std::time::Duration;
 
-use broadcast::Windows;
+use broadcast::Pace;
 use eddy_harness::nemesis::{Delays, Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
@@ -19,7 +19,7 @@ use crate::delivery::DeliveryTimes;
 /// ops/s. `load()` returns the client workload of challenge 3d.
 struct Targets {
     profile: &'static str,
-    windows: Windows,
+    pace: Pace,
     messages_per_op: f64,
     /// The median that Maelstrom reports, which is lower than that of the delivery times.
     stable_median_latency: Duration,
@@ -29,7 +29,7 @@ struct Targets {
 
 const BALANCED: Targets = Targets {
     profile: "balanced",
-    windows: Windows::balanced(),
+    pace: Pace::BALANCED,
     messages_per_op: 1.25,
     stable_median_latency: ms(245),
     median_latency: ms(400),
@@ -38,7 +38,7 @@ const BALANCED: Targets = Targets {
 
 const FRUGAL: Targets = Targets {
     profile: "frugal",
-    windows: Windows::frugal(),
+    pace: Pace::FRUGAL,
     messages_per_op: 0.50,
     stable_median_latency: ms(900),
     median_latency: ms(1100),
@@ -47,7 +47,7 @@ const FRUGAL: Targets = Targets {
 
 const SWIFT: Targets = Targets {
     profile: "swift",
-    windows: Windows::swift(),
+    pace: Pace::Direct,
     messages_per_op: 12.5,
     stable_median_latency: ms(100),
     median_latency: ms(112),
@@ -85,7 +85,7 @@ fn light_load() -> Load {
 #[test]
 fn single_node_sends_no_messages() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 1, Windows::balanced()).run(light_load());
+        let run = cluster(seed, 1, Pace::BALANCED).run(light_load());
         run.assert_valid();
         assert_eq!(run.messages_per_op(), 0.0);
     });
@@ -95,7 +95,7 @@ fn single_node_sends_no_messages() {
 #[test]
 fn five_nodes_deliver_within_a_second() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 5, Windows::balanced())
+        let run = cluster(seed, 5, Pace::BALANCED)
             .latency(Latency::constant(ms(0)))
             .run(light_load());
         run.assert_valid();
@@ -109,7 +109,7 @@ fn five_nodes_deliver_within_a_second() {
 #[test]
 fn every_value_is_delivered_after_a_partition_heals() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 5, Windows::balanced())
+        let run = cluster(seed, 5, Pace::BALANCED)
             .latency(Latency::constant(ms(0)))
             .nemesis(Partition::halves().every(secs(5)))
             .run(light_load());
@@ -124,7 +124,7 @@ fn every_value_is_delivered_after_a_partition_heals() {
 fn profiles_meet_their_targets() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
-            let run = cluster(seed, 25, targets.windows)
+            let run = cluster(seed, 25, targets.pace)
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
@@ -141,7 +141,7 @@ fn profiles_meet_their_targets() {
 fn profiles_meet_their_targets_after_a_slow_start() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
-            let run = cluster(seed, 25, targets.windows)
+            let run = cluster(seed, 25, targets.pace)
                 .nemesis(Delays::of(1.0, ms(100)).between(secs(0), secs(1)))
                 .record_all_messages()
                 .run(load());
@@ -159,7 +159,7 @@ fn profiles_meet_their_targets_after_a_slow_start() {
 #[test]
 fn swift_profile_delivers_in_one_hop() {
     for_seeds(3, |seed| {
-        let run = cluster(seed, 25, Windows::swift())
+        let run = cluster(seed, 25, Pace::Direct)
             .record_all_messages()
             .run(load());
         run.assert_valid();
@@ -181,7 +181,7 @@ fn swift_profile_delivers_in_one_hop() {
 #[test]
 fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
     for_seeds(2, |seed| {
-        let run = cluster(seed, 25, Windows::swift())
+        let run = cluster(seed, 25, Pace::Direct)
             .nemesis(Delays::of(1.0, ms(100)).between(secs(0), secs(1)))
             .record_all_messages()
             .run(load());

@@ -1,13 +1,13 @@
 //! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::workload;
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
 use test_support::claims::{Challenge, Step, WriteAndRead};
 
 pub(crate) fn challenge() -> Challenge {
-    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Windows::balanced()));
+    let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Pace::BALANCED));
     Challenge {
         write_and_read: Some(|number| WriteAndRead {
             write: json!({"type": "broadcast", "message": number}),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::edn::Value;
 use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::net::Latency;
@@ -13,12 +13,11 @@ use eddy_harness::workload;
 use glomers::Context;
 use test_support::durability::without_disk;
 
-/// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches
-/// values before it sends them.
-pub(crate) fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
+/// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them.
+pub(crate) fn cluster(seed: Seed, node_count: usize, pace: Pace) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| {
-            Strategy::Hardened.node(without_disk(cx), windows)
+            Strategy::Hardened.node(without_disk(cx), pace)
         })
         .latency(Latency::constant(ms(100)))
 }

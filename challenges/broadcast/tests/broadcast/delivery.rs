@@ -3,11 +3,8 @@
 //!
 //! The checker's stable latency (the time until a value appears in every read) is less precise, because the checker
 //! observes a value only when a read happens to return it. This module replays the recorded messages instead.
-//!
-//! A value's *origin* is the node that first published it. Each origin appends its values to a log. A value counts as
-//! delivered to a node once the node has received that value and all earlier values of the same log.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use eddy_harness::net::{EndpointId, Event, EventKind};
@@ -47,7 +44,7 @@ impl DeliveryTimes {
             !replay.acknowledgements.is_empty(),
             "the run recorded no value"
         );
-        // `Journal::origin` is the time at which the history began. It is unrelated to the origin of a value.
+        // `Journal::origin` is the time at which the history began.
         let start_time = run.journal().origin();
         let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
             let arrivals = replay
@@ -112,9 +109,6 @@ impl DeliveryTimes {
     }
 }
 
-/// Segments of one origin's log. Each pair holds the `after` and `items` fields of a `LogSegment`.
-type Segments = BTreeSet<(u64, Vec<i64>)>;
-
 /// The progress of each value, according to the messages replayed so far.
 #[derive(Default)]
 struct Replay {
@@ -124,12 +118,6 @@ struct Replay {
     acknowledgements: BTreeMap<i64, (EndpointId, Duration)>,
     /// For each value, the time at which gossip delivered the value to each node.
     arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
-    /// The length of the gap-free prefix that each node has received of each origin's log. The key is `(node, origin)`.
-    /// An origin is identified by its node index and an incarnation number, which changes on every restart.
-    prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
-    /// The segments that arrived out of order, and are waiting for a gap to be filled. The keys are the same as in
-    /// `prefix_len`.
-    out_of_order: BTreeMap<(EndpointId, (usize, u32)), Segments>,
 }
 
 /// The fields of a message body that matter here.
@@ -139,19 +127,9 @@ struct Body {
     msg_id: Option<u64>,
     in_reply_to: Option<u64>,
     message: Option<i64>,
-    /// The log segments in a `gossip` message.
+    /// The values in a message between nodes.
     #[serde(default)]
-    news: Vec<LogSegment>,
-}
-
-/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them in the log. In JSON,
-/// the fields are the elements of an array.
-#[derive(Deserialize)]
-struct LogSegment {
-    node: usize,
-    incarnation: u32,
-    after: u64,
-    items: Vec<i64>,
+    values: Vec<i64>,
 }
 
 impl Replay {
@@ -177,39 +155,13 @@ impl Replay {
                     .entry(value)
                     .or_insert(acknowledgement);
             }
-            ("gossip", EventKind::Receive) => {
-                for segment in body.news {
-                    self.record_segment(message.dest, segment, event.time);
+            ("gossip" | "batch", EventKind::Receive) => {
+                for value in body.values {
+                    let nodes = self.arrivals.entry(value).or_default();
+                    nodes.entry(message.dest).or_insert(event.time);
                 }
             }
             _ => {}
-        }
-    }
-
-    fn record_segment(&mut self, node: EndpointId, segment: LogSegment, arrived_at: Duration) {
-        let key = (node, (segment.node, segment.incarnation));
-        let prefix_len = self.prefix_len.entry(key).or_default();
-        if segment.after > *prefix_len {
-            let out_of_order = self.out_of_order.entry(key).or_default();
-            out_of_order.insert((segment.after, segment.items));
-            return;
-        }
-        let mut next = Some((segment.after, segment.items));
-        while let Some((after, items)) = next.take() {
-            for (number, item) in (after + 1..).zip(items) {
-                if number > *prefix_len {
-                    let nodes = self.arrivals.entry(item).or_default();
-                    nodes.entry(node).or_insert(arrived_at);
-                    *prefix_len = number;
-                }
-            }
-            if let Some(out_of_order) = self.out_of_order.get_mut(&key)
-                && out_of_order
-                    .first()
-                    .is_some_and(|(after, _)| *after <= *prefix_len)
-            {
-                next = out_of_order.pop_first();
-            }
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Tests the state that the hardened node reports to Eddy.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use glomers::TestNode;
 use serde_json::json;
 
 #[test]
 fn large_set_is_displayed_by_its_size() {
     glomers::watch_states(true);
-    let node = TestNode::start(|cx| Strategy::Hardened.node(cx, Windows::balanced()));
+    let node = TestNode::start(|cx| Strategy::Hardened.node(cx, Pace::BALANCED));
     glomers::watch_states(false);
     let broadcast = |value: u64| node.send("c1", json!({"type": "broadcast", "message": value}));
     (0..2).for_each(broadcast);

@@ -1,6 +1,6 @@
 //! Tests that the hardened solution keeps every acknowledged write on its disk.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::check::Verdict;
 use eddy_harness::nemesis::Faults;
 use eddy_harness::simulation::{Load, Simulation, for_seeds, secs};
@@ -13,7 +13,7 @@ use test_support::durability::{Subject, count_from_zero};
 use crate::claims::challenge;
 
 fn make_node(cx: &Context) -> Result<AnyNode> {
-    Strategy::Hardened.node(cx, Windows::balanced())
+    Strategy::Hardened.node(cx, Pace::BALANCED)
 }
 
 fn subject() -> Subject {

@@ -1,6 +1,6 @@
 //! Tests what the lesson's step `durable` survives, and what it does not.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Run, Simulation, Swarm, ms, secs};
 use eddy_harness::steering::Schedule;
@@ -12,7 +12,7 @@ use crate::common::load;
 use crate::steps::lost_count;
 
 fn node(cx: &Context) -> Result<AnyNode> {
-    Strategy::Durable.node(cx, Windows::balanced())
+    Strategy::Durable.node(cx, Pace::BALANCED)
 }
 
 fn run_schedule(make_node: fn(&Context) -> Result<AnyNode>, commands: &str) -> Run {
@@ -41,7 +41,7 @@ fn value_that_was_not_passed_on_spreads_after_a_restart() {
         {"at": 11, "do": "heal"}
     "#;
     run_schedule(node, commands).assert_valid();
-    let simple = |cx: &Context| Strategy::Simple.node(cx, Windows::balanced());
+    let simple = |cx: &Context| Strategy::Simple.node(cx, Pace::BALANCED);
     assert!(lost_count(&run_schedule(simple, commands)) > 0);
 }
 

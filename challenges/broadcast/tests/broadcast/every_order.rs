@@ -1,6 +1,6 @@
 //! Exhaustive search: explores every possible order of a few events in a small cluster. Each order is a *schedule*.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::edn::Value;
 use eddy_harness::generator::Invocation;
 use eddy_harness::simulation::Load;
@@ -29,8 +29,7 @@ fn every_schedule_with_two_timeouts_passes_on_demand() {
 /// node must then return every value.
 fn search(scope: &Scope, operations: [&[&str]; 2]) {
     let exploration = explore(scope, |schedule| {
-        // `Windows` sets how long a node may delay values to batch them.
-        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Windows::balanced());
+        let make_node = |cx: &Context| Strategy::Hardened.node(cx, Pace::BALANCED);
         let load = Load::of(workload::Broadcast)
             .client(0, operations[0].iter().copied())
             .client(1, operations[1].iter().copied())

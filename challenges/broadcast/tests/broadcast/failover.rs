@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::iter;
 use std::time::Duration;
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::cluster::trace::fault_intervals;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::seed::Seed;
@@ -86,7 +86,7 @@ fn nodes_converge_under_random_faults_and_lose_only_values_of_killed_nodes() {
         let run = config
             .simulation()
             .nodes(config.nodes, |cx: &Context| {
-                Strategy::Failover.node(cx, Windows::balanced())
+                Strategy::Failover.node(cx, Pace::BALANCED)
             })
             .run(config.load());
         if run.kills() == 0 {
@@ -119,7 +119,7 @@ const TURN: Duration = ms(350);
 fn start_n1() -> TestNode {
     let nodes = ["n0", "n1", "n2", "n3", "n4", "n5"];
     let node = TestNode::in_cluster("n1", &nodes, |cx| {
-        Strategy::Failover.node(cx, Windows::balanced())
+        Strategy::Failover.node(cx, Pace::BALANCED)
     })
     .unwrap();
     node.send("c1", json!({"type": "topology"}));

@@ -2,10 +2,9 @@
 //! the test that kills a node.
 //!
 //! The nodes form a star: one node (the *hub*, `n0`) relays the values of the other nodes (the *leaves*). The
-//! hub sends these values in batches, once per *round*. The length of a round depends on the batching windows
-//! (`Windows`).
+//! hub sends these values in batches, once per *round*.
 
-use broadcast::Windows;
+use broadcast::Pace;
 use eddy_harness::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Target,
 };
@@ -26,11 +25,11 @@ const PARTITION_KINDS: [PartitionKind; 5] = [
 /// `frugal` may add its longer round.
 #[test]
 fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
-    for (windows, limit) in [(Windows::frugal(), secs(3)), (Windows::balanced(), secs(2))] {
+    for (promise, limit) in [(ms(1700), secs(3)), (ms(600), secs(2))] {
         for kind in PARTITION_KINDS {
             for_seeds(2, |seed| {
                 // The run ends two frugal rounds after the nodes must have caught up.
-                let run = cluster(seed, 25, windows)
+                let run = cluster(seed, 25, Pace::MaxLatency(promise))
                     .nemesis(Partition::of([kind]).between(secs(4), secs(12)))
                     .record_all_messages()
                     .run(load().time_limit(secs(15) + limit));
@@ -38,14 +37,9 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                 let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));
                 assert!(catch_up_time < limit, "{kind:?}: {catch_up_time:?}");
-                // After catching up, the cluster delivers as fast as before the partition. The bound is one round, plus
-                // two hops of 100 ms, plus 15 ms. A leaf of `frugal` adds its margin of 150 ms.
-                let margin = if windows == Windows::frugal() { 150 } else { 0 };
+                // After catching up, the cluster keeps its promise again.
                 let max_latency = times.since(secs(12) + limit).max();
-                assert!(
-                    max_latency < windows.round + ms(215 + margin),
-                    "{kind:?}: {max_latency:?}"
-                );
+                assert!(max_latency <= promise, "{kind:?}: {max_latency:?}");
                 // One-way partitions are exempt from this check. Such a partition may cut only an unused link between
                 // two leaves, and then it drops no messages.
                 let has_drops_or_is_exempt = run.net().dropped > 0 || kind == PartitionKind::OneWay;
@@ -62,7 +56,7 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
     for node_count in [3, 5] {
         for_each_seed(|seed| {
             let ring = Partition::of([PartitionKind::MajoritiesRing]);
-            let run = cluster(seed, node_count, Windows::balanced())
+            let run = cluster(seed, node_count, Pace::BALANCED)
                 .nemesis(ring.between(secs(4), secs(12)))
                 .run(load());
             run.assert_valid();
@@ -77,7 +71,7 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
 fn each_side_of_a_partition_delivers_its_own_values() {
     const LEFT_SIDE_SIZE: usize = 12;
     for_each_seed(|seed| {
-        let run = cluster(seed, 25, Windows::balanced())
+        let run = cluster(seed, 25, Pace::BALANCED)
             .script(|network| async move {
                 sleep(secs(4)).await;
                 let left: Vec<usize> = (0..LEFT_SIDE_SIZE).collect();
@@ -111,7 +105,7 @@ fn each_side_of_a_partition_delivers_its_own_values() {
 #[test]
 fn cluster_tolerates_lost_duplicated_and_reordered_messages() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 25, Windows::balanced())
+        let run = cluster(seed, 25, Pace::BALANCED)
             .nemesis(Loss::of(0.1).always())
             .nemesis(Duplication::of(0.1).always())
             .nemesis(Delays::of(0.2, secs(1)).always())
@@ -129,7 +123,7 @@ fn cluster_tolerates_lost_duplicated_and_reordered_messages() {
 #[test]
 fn values_bypass_a_paused_hub_which_then_catches_up() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 25, Windows::balanced())
+        let run = cluster(seed, 25, Pace::BALANCED)
             .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))
             .run(load());
         run.assert_valid();
@@ -159,7 +153,7 @@ fn restarted_node_receives_the_full_state() {
         for_each_seed(|seed| {
             let killed_at = secs(6);
             let restarted_at = secs(9);
-            let run = cluster(seed, 25, Windows::balanced())
+            let run = cluster(seed, 25, Pace::BALANCED)
                 .nemesis(Kill::of(target).between(killed_at, restarted_at))
                 .run(load());
             assert!(run.failure().is_none(), "{:?}", run.failure());

@@ -1,6 +1,6 @@
 //! Tests that the cluster recovers from outages within the time bounds that `challenges/README.md` states.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 
@@ -9,9 +9,9 @@ use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
-    let profiles = [Windows::balanced(), Windows::frugal(), Windows::swift()];
-    let cluster = |seed, &windows: &Windows| {
-        Simulation::new(seed).nodes(5, move |cx: &Context| Strategy::Hardened.node(cx, windows))
+    let profiles = [Pace::BALANCED, Pace::FRUGAL, Pace::Direct];
+    let cluster = |seed, &pace: &Pace| {
+        Simulation::new(seed).nodes(5, move |cx: &Context| Strategy::Hardened.node(cx, pace))
     };
     let load = |_: &_| Load::of(workload::Broadcast);
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &profiles, cluster, load);

@@ -2,34 +2,32 @@
 //!
 //! Usage: `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000`
 //!
-//! A cluster of more than 64 nodes is divided into groups. One node in each group, the *hub*, relays the group's
-//! values. The hub of the first group is the *root*, which also relays values between the hubs.
-//!
-//! By default, the program prints three rows per cluster size: without faults, with a partition, and with dead hubs.
+//! By default, the program prints four rows per cluster size. Three are of the hardened solution: without faults, with a
+//! partition, and with a dead hub. The fourth is of `--strategy clusters`, without faults.
 //! With `--plain`, the program instead measures the CPU time and memory of the simulation itself. That mode injects no
 //! faults and records no messages.
 //!
 //! The table uses these terms:
 //!
-//! - *Partition* separates the even-numbered nodes from the odd-numbered ones for 7 s, which splits every group.
-//!   *Catch-up* is measured from the moment it heals.
-//! - *Dead hubs* kills the root and the hub of the second group for 7 s. Latencies cover the surviving nodes.
+//! - *Partition* separates the even-numbered nodes from the odd-numbered ones for 7 s. *Catch-up* is measured from the
+//!   moment it heals.
+//! - *Dead hub* kills the first two nodes for 7 s. Latencies cover the surviving nodes.
 //! - *Settled max* covers only values sent after the first 5 s or, with a fault, at least 4 s after the fault ends.
 //! - *Busiest node* counts the messages that the node sends and receives in its busiest second.
 
 #[allow(dead_code, reason = "this example uses only part of the module")]
 mod delivery;
+mod traffic;
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{Write, stdout};
 use std::rc::Rc;
 use std::time::Duration;
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::nemesis::{Fault, Kill, Target};
-use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload;
@@ -38,19 +36,23 @@ use test_support::durability::without_disk;
 use tokio::time::sleep;
 
 use delivery::DeliveryTimes;
+use traffic::Traffic;
 
 /// The time at which a fault begins.
 const FAULT_AT: Duration = secs(5);
 /// The time at which a fault ends.
 const HEAL_AT: Duration = secs(12);
 
+/// The hub, and the partner that the other nodes would prefer.
+const DEAD_NODES: [usize; 2] = [0, 1];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FaultScenario {
     None,
-    /// The even-numbered nodes cannot reach the odd-numbered nodes, so every group is cut in two.
+    /// The even-numbered nodes cannot reach the odd-numbered nodes.
     Partition,
-    /// The first two hubs are down: the root, and the hub of the second group.
-    DeadHubs,
+    /// The [`DEAD_NODES`] are down.
+    DeadHub,
 }
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -79,7 +81,7 @@ fn print_resource_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let initial_usage = ResourceUsage::now();
         let cpu_after_setup = Rc::new(Cell::new(initial_usage.cpu));
         let shared_cpu_after_setup = cpu_after_setup.clone();
-        let simulation = cluster(node_count).script(move |_| async move {
+        let simulation = cluster(node_count, Strategy::Hardened).script(move |_| async move {
             // Setup (the `init` and `topology` requests) is complete within 50 ms, because those requests have no
             // network latency.
             sleep(ms(50)).await;
@@ -113,19 +115,20 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     let mut out = stdout();
     writeln!(
         out,
-        "| nodes | faults | msgs/op | bytes/op | bytes/op and node | busiest node, msgs/s | median ms | max ms | max ms, settled | caught up, ms |"
+        "| nodes | strategy | faults | msgs/op | bytes/op | bytes/op and node | busiest node, msgs/s | median ms | max ms | max ms, settled | caught up, ms |"
     )?;
-    writeln!(out, "|---|---|---|---|---|---|---|---|---|---|")?;
+    writeln!(out, "|---|---|---|---|---|---|---|---|---|---|---|")?;
     for &node_count in sizes {
-        for faults in [
-            FaultScenario::None,
-            FaultScenario::Partition,
-            FaultScenario::DeadHubs,
+        for (strategy, faults) in [
+            (Strategy::Hardened, FaultScenario::None),
+            (Strategy::Hardened, FaultScenario::Partition),
+            (Strategy::Hardened, FaultScenario::DeadHub),
+            (Strategy::Clusters, FaultScenario::None),
         ] {
-            let run = run_with_faults(node_count, faults);
+            let run = run_with_faults(node_count, strategy, faults);
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let dead_nodes = match faults {
-                FaultScenario::DeadHubs => first_two_hubs(node_count).to_vec(),
+                FaultScenario::DeadHub => DEAD_NODES.to_vec(),
                 FaultScenario::None | FaultScenario::Partition => Vec::new(),
             };
             let traffic = Traffic::measure(&run);
@@ -133,21 +136,19 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
             let bytes_per_op = traffic.bytes as f64 / run.operations() as f64;
             let catch_up_ms = match faults {
                 FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
-                FaultScenario::None | FaultScenario::DeadHubs => "–".to_owned(),
+                FaultScenario::None | FaultScenario::DeadHub => "–".to_owned(),
             };
-            // After startup and after a fault, the hubs need some time to synchronize their send schedules. The table's
-            // "settled" column therefore counts only the values acknowledged from `steady_state_at` on.
             let steady_state_at = match faults {
                 FaultScenario::None => secs(5),
-                FaultScenario::Partition | FaultScenario::DeadHubs => HEAL_AT + secs(4),
+                FaultScenario::Partition | FaultScenario::DeadHub => HEAL_AT + secs(4),
             };
             writeln!(
                 out,
-                "| {node_count} | {} | {:.2} | {bytes_per_op:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
+                "| {node_count} | {strategy:?} | {} | {:.2} | {bytes_per_op:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
                 match faults {
                     FaultScenario::None => "none",
                     FaultScenario::Partition => "partition",
-                    FaultScenario::DeadHubs => "dead hubs",
+                    FaultScenario::DeadHub => "dead hub",
                 },
                 run.messages_per_op(),
                 bytes_per_op / node_count as f64,
@@ -161,24 +162,10 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Returns the indices of the root and of the second group's hub. If there is only one group, returns nodes 0 and 1.
-fn first_two_hubs(node_count: usize) -> [usize; 2] {
-    [
-        0,
-        if node_count <= 64 {
-            1
-        } else {
-            // The first group has ⌈√N⌉ nodes, so the second group's hub has index ⌈√N⌉.
-            node_count.isqrt() + usize::from(node_count.isqrt().pow(2) < node_count)
-        },
-    ]
-}
-
-fn cluster(node_count: usize) -> Simulation {
+fn cluster(node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(Seed(0))
-        .nodes(node_count, |cx: &Context| {
-            // The batching windows limit how long a node may delay a value.
-            Strategy::Hardened.node(without_disk(cx), Windows::balanced())
+        .nodes(node_count, move |cx: &Context| {
+            strategy.node(without_disk(cx), Pace::BALANCED)
         })
         .latency(Latency::constant(ms(100)))
 }
@@ -191,8 +178,8 @@ fn load() -> Load {
 }
 
 /// Runs the load of challenge 3d under the given faults, and records all messages.
-fn run_with_faults(node_count: usize, faults: FaultScenario) -> Run {
-    let simulation = cluster(node_count).record_all_messages();
+fn run_with_faults(node_count: usize, strategy: Strategy, faults: FaultScenario) -> Run {
+    let simulation = cluster(node_count, strategy).record_all_messages();
     let simulation = match faults {
         FaultScenario::None => simulation,
         FaultScenario::Partition => simulation.script(move |network| async move {
@@ -203,13 +190,9 @@ fn run_with_faults(node_count: usize, faults: FaultScenario) -> Run {
             sleep(HEAL_AT - FAULT_AT).await;
             drop(partition);
         }),
-        FaultScenario::DeadHubs => {
-            first_two_hubs(node_count)
-                .into_iter()
-                .fold(simulation, |simulation, hub| {
-                    simulation.nemesis(Kill::of(Target::Node(hub)).between(FAULT_AT, HEAL_AT))
-                })
-        }
+        FaultScenario::DeadHub => DEAD_NODES.into_iter().fold(simulation, |simulation, node| {
+            simulation.nemesis(Kill::of(Target::Node(node)).between(FAULT_AT, HEAL_AT))
+        }),
     };
     simulation.run(load())
 }
@@ -238,42 +221,6 @@ impl ResourceUsage {
             // Linux reports these times in ticks of 10 ms.
             cpu: Duration::from_millis(10 * ticks),
             peak_mb: peak_kb.unwrap_or(0) / 1024,
-        }
-    }
-}
-
-/// Statistics about the messages between nodes.
-struct Traffic {
-    /// The total size of all message bodies.
-    bytes: usize,
-    /// The highest number of messages that a single node handled in one second, counting both sends and receives.
-    peak_messages_per_second: u64,
-}
-
-impl Traffic {
-    fn measure(run: &Run) -> Self {
-        let mut bytes = 0;
-        let mut counts_by_second_and_node: BTreeMap<(u64, _), u64> = BTreeMap::new();
-        for event in run.journal().events() {
-            let message = &event.message;
-            if !message.body.contains(r#""type":"gossip""#) {
-                continue;
-            }
-            let is_send_event = event.kind == EventKind::Send;
-            if is_send_event {
-                bytes += message.body.len();
-            }
-            let node = if is_send_event {
-                message.src
-            } else {
-                message.dest
-            };
-            let second = event.time.as_secs();
-            *counts_by_second_and_node.entry((second, node)).or_default() += 1;
-        }
-        Self {
-            bytes,
-            peak_messages_per_second: counts_by_second_and_node.into_values().max().unwrap_or(0),
         }
     }
 }

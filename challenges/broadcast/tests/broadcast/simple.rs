@@ -1,6 +1,6 @@
 //! Tests the simple solution, `src/simple.rs`. Set `EDDY_SEEDS=200` to run these tests on more seeds.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
@@ -10,7 +10,7 @@ use glomers::{AnyNode, Context};
 use crate::common::{assert_converged_after, load};
 
 fn node(cx: &Context) -> glomers::Result<AnyNode> {
-    Strategy::Simple.node(cx, Windows::balanced())
+    Strategy::Simple.node(cx, Pace::BALANCED)
 }
 
 fn cluster(seed: Seed, node_count: usize) -> Simulation {

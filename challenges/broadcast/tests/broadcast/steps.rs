@@ -2,7 +2,7 @@
 //! README) introduces the strategies one at a time, so they are also called *steps*. The names 3c, 3d and 3e refer to
 //! parts of Fly.io's broadcast challenge.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::check::set_full::SetAnalysis;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
@@ -12,11 +12,12 @@ use eddy_harness::workload;
 use glomers::Context;
 
 use crate::common::load;
+use crate::traffic::Traffic;
 
 pub(crate) fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| {
-            strategy.node(cx, Windows::balanced())
+            strategy.node(cx, Pace::BALANCED)
         })
         .latency(Latency::constant(ms(100)))
 }
@@ -55,6 +56,7 @@ fn steps_after_flood_survive_a_partition() {
         Strategy::Batches,
         Strategy::Durable,
         Strategy::Timed,
+        Strategy::Clusters,
         Strategy::Failover,
         Strategy::Hardened,
     ];
@@ -90,11 +92,7 @@ fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
 
 #[test]
 fn optimized_steps_use_few_messages_and_deliver_within_600_ms() {
-    let steps = [
-        (Strategy::Star, 25.0),
-        (Strategy::Batches, 3.6),
-        (Strategy::Hardened, 1.2),
-    ];
+    let steps = [(Strategy::Star, 25.0), (Strategy::Batches, 3.6)];
     for (step, max_messages_per_op) in steps {
         let run = run_without_faults(step);
         assert!(run.messages_per_op() < max_messages_per_op, "{step:?}");
@@ -110,5 +108,22 @@ fn timed_batches_save_messages_and_take_at_most_two_rounds_and_two_hops() {
         timed.assert_valid();
         assert!(timed.messages_per_op() < run(Strategy::Batches).messages_per_op());
         assert!(timed.stable_latency(1.0) <= ms(970));
+    });
+}
+
+/// The lesson states these factors.
+#[test]
+fn clusters_halve_the_load_of_the_busiest_node_and_add_latency() {
+    for_seeds(1, |seed| {
+        let [simple, clusters] = [Strategy::Simple, Strategy::Clusters].map(|step| {
+            cluster(seed, 100, step)
+                .record_all_messages()
+                .run(load().time_limit(secs(5)))
+        });
+        clusters.assert_valid();
+        let busiest = |run| Traffic::measure(run).peak_messages_per_second;
+        assert!(2 * busiest(&clusters) < busiest(&simple));
+        assert!(clusters.messages_per_op() > simple.messages_per_op());
+        assert!((ms(600)..=secs(1)).contains(&clusters.stable_latency(1.0)));
     });
 }

@@ -1,7 +1,7 @@
 //! Tests the broadcast solution in many random configurations (swarm testing). Each run's seed determines its cluster,
 //! network and faults.
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::Disks;
@@ -16,30 +16,24 @@ pub(crate) fn swarm() -> Swarm {
         .time_limit(secs(15), secs(0))
 }
 
-/// Runs `Broadcast` nodes in the given configuration, with randomly chosen `Windows`. The windows set how long a node
-/// may delay values in order to send them in batches.
+/// Runs `Broadcast` nodes in the given configuration, at a randomly chosen pace.
 pub(crate) fn run(config: &Configuration) -> Run {
     let mut rng = config.rng();
-    // Choose a preset (`frugal` sends the fewest messages, `swift` is the fastest), or a random gossip interval.
-    let windows = match rng.random_range(0..4) {
-        0 => Windows::frugal(),
-        1 => Windows::balanced(),
-        2 => Windows::swift(),
-        _ => {
-            let round = ms(rng.random_range(1..1000));
-            Windows {
-                eager: round <= Windows::balanced().round,
-                ..Windows::every(round)
-            }
-        }
+    // Choose a preset (`frugal` sends the fewest messages, `swift` is the fastest), or a random latency or round.
+    let pace = match rng.random_range(0..5) {
+        0 => Pace::FRUGAL,
+        1 => Pace::BALANCED,
+        2 => Pace::Direct,
+        3 => Pace::MaxLatency(ms(rng.random_range(1..2000))),
+        _ => Pace::Rounds(ms(rng.random_range(1..1000))),
     };
     config
         .simulation()
         .nodes(
             config.nodes,
-            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, windows)),
+            Disks::new(ms(2)).give_to(move |cx| Strategy::Hardened.node(cx, pace)),
         )
-        .note(format_args!("{windows:?}"))
+        .note(format_args!("{pace:?}"))
         .run(config.load())
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use broadcast::Windows;
+use broadcast::Pace;
 use eddy_harness::nemesis::{Fault, Partition, Pause, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Run, for_each_seed, for_seeds, ms, secs};
@@ -25,7 +25,7 @@ fn assert_within(name: &str, run: &Run, max_latency: Duration, max_cost: f64) {
 #[test]
 fn partitions_of_25_nodes() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 25, Windows::balanced())
+        let run = cluster(seed, 25, Pace::BALANCED)
             .nemesis(Partition::any().every(secs(10)))
             .run(load());
         assert!(run.net().dropped > 0, "the partition never cut anything");
@@ -36,7 +36,7 @@ fn partitions_of_25_nodes() {
 #[test]
 fn partitions_of_challenge_3c() {
     for_each_seed(|seed| {
-        let run = cluster(seed, 5, Windows::balanced())
+        let run = cluster(seed, 5, Pace::BALANCED)
             .latency(Latency::constant(Duration::ZERO))
             .nemesis(Partition::any().every(secs(10)))
             .run(load().rate(10.0));
@@ -50,7 +50,7 @@ fn pause_of_the_hub_and_of_the_next_five_nodes() {
         for_seeds(2, |seed| {
             // The pause begins anywhere in the first rounds.
             let from = ms(seed.derive("pause").0 % 2000);
-            let mut simulation = cluster(seed, 25, Windows::balanced());
+            let mut simulation = cluster(seed, 25, Pace::BALANCED);
             for node in 0..paused_count {
                 simulation =
                     simulation.nemesis(Pause::of(Target::Node(node)).between(from, secs(19)));
@@ -67,7 +67,7 @@ fn pause_of_the_hub_and_of_the_next_five_nodes() {
 fn pauses_one_after_another() {
     for_seeds(2, |seed| {
         let gap = ms(500 + seed.derive("gap").0 % 2000);
-        let mut simulation = cluster(seed, 25, Windows::balanced());
+        let mut simulation = cluster(seed, 25, Pace::BALANCED);
         for node in 0..6 {
             let from = secs(2) + gap * node as u32;
             simulation = simulation.nemesis(Pause::of(Target::Node(node)).between(from, secs(19)));
@@ -83,7 +83,7 @@ fn pauses_one_after_another() {
 fn hub_that_comes_and_goes() {
     for_seeds(2, |seed| {
         let period = ms(1000 + seed.derive("period").0 % 2000);
-        let mut simulation = cluster(seed, 25, Windows::balanced());
+        let mut simulation = cluster(seed, 25, Pace::BALANCED);
         let starts = (1..).map(|turn| period * turn);
         for from in starts.take_while(|&from| from < secs(19)) {
             let pause = Pause::of(Target::Node(0)).between(from, from + period * 2 / 3);

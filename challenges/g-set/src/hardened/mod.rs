@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use dissemination::{Dissemination, Gossip, Windows};
+use dissemination::{Dissemination, Gossip, Pace};
 use glomers::prelude::*;
 
 /// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
@@ -60,17 +60,16 @@ impl GSet {
     /// Creates a node with the elements on its disk, which it replicates once per `round`.
     pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut elements = BTreeSet::new();
-        let restore = |_, element| _ = elements.insert(element);
-        let dissemination = Dissemination::open(cx, "g-set", Windows::every(round), restore)?;
+        let restore = |&element: &i64| _ = elements.insert(element);
+        let dissemination = Dissemination::open(cx, "g-set", Pace::Rounds(round), restore)?;
         Ok(Self {
             elements: RefCell::new(Rc::new(elements)),
             dissemination,
         })
     }
 
-    /// Adds an element. Returns whether the element was new.
-    fn insert(&self, element: i64) -> bool {
-        Rc::make_mut(&mut self.elements.borrow_mut()).insert(element)
+    fn insert(&self, element: i64) {
+        Rc::make_mut(&mut self.elements.borrow_mut()).insert(element);
     }
 }
 
@@ -82,10 +81,8 @@ impl Node for GSet {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let reply = match request {
             Request::Add { element } => {
-                // Replicate only new elements. For a known element, this node or a peer has already started
-                // replication.
-                if self.insert(element) {
-                    self.dissemination.publish(element);
+                if self.dissemination.publish(element) {
+                    self.insert(element);
                 }
                 Some(Reply::AddOk {})
             }
@@ -94,7 +91,7 @@ impl Node for GSet {
             }),
             Request::Gossip(gossip) => {
                 cx.refuse_clients()?;
-                for (_origin, element) in self.dissemination.handle(cx.sender(), gossip) {
+                for element in self.dissemination.receive(cx.sender(), gossip) {
                     self.insert(element);
                 }
                 None
@@ -105,9 +102,8 @@ impl Node for GSet {
         Ok(reply)
     }
 
-    async fn background(&self, cx: &Context) {
-        cx.wait_for_cluster().await;
-        self.dissemination.run(cx).await;
+    async fn background(&self, _: &Context) {
+        self.dissemination.run().await;
     }
 }
 

@@ -11,26 +11,42 @@
 
 use std::collections::BTreeMap;
 
-use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
+use dissemination::{Dissemination, Gossip, Item, Origin, Pace};
 use glomers::prelude::*;
 
 /// The sum of the additions that one origin has accepted.
 ///
 /// The classic PN-Counter keeps separate sums for increments and decrements. Both sums only grow, so a larger value is
-/// always a newer value. A `Total` combines the two sums, so it can also decrease. The newest version is instead
-/// identified by its sequence number, which the `dissemination` crate assigns.
-///
-/// A total has 128 bits, so that 64-bit additions cannot overflow it.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-#[serde(transparent)]
-pub(crate) struct Total(i128);
+/// always a newer value. A `Total` combines the two sums, so it can also decrease, and needs a version.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Total {
+    origin: Origin,
+    /// The number of additions in the sum.
+    version: u64,
+    /// The sum has 128 bits, so that 64-bit additions cannot overflow it.
+    sum: i128,
+}
 
+/// A newer total from an origin replaces the older one.
 impl Item for Total {
-    type Key = ();
+    type Key = Origin;
+    type Version = u64;
+    type Legacy = i128;
 
-    /// Returns the same key for every total, so that a newer total from an origin replaces the older one.
-    fn keys(&self) -> Vec<()> {
-        vec![()]
+    fn keys(&self) -> impl Iterator<Item = Origin> {
+        std::iter::once(self.origin)
+    }
+
+    fn version(&self) -> u64 {
+        self.version
+    }
+
+    fn from_legacy(sum: i128, origin: Origin, version: u64) -> Self {
+        Self {
+            origin,
+            version,
+            sum,
+        }
     }
 }
 
@@ -78,8 +94,8 @@ impl PnCounter {
     /// Creates a node with the totals on its disk. It replicates its own total once per `round`.
     pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut totals = BTreeMap::new();
-        let restore = |origin, total| _ = totals.insert(origin, total);
-        let dissemination = Dissemination::open(cx, "pn-counter", Windows::every(round), restore)?;
+        let restore = |total: &Total| _ = totals.insert(total.origin, *total);
+        let dissemination = Dissemination::open(cx, "pn-counter", Pace::Rounds(round), restore)?;
         Ok(Self {
             totals: RefCell::new(totals),
             dissemination,
@@ -91,25 +107,27 @@ impl PnCounter {
             return;
         }
         let mut totals = self.totals.borrow_mut();
-        let total = totals.entry(self.dissemination.origin()).or_default();
-        total.0 += i128::from(delta);
+        let origin = self.dissemination.origin();
+        let total = totals.entry(origin).or_insert(Total {
+            origin,
+            version: 0,
+            sum: 0,
+        });
+        total.version += 1;
+        total.sum += i128::from(delta);
         self.dissemination.publish(*total);
     }
 
     fn value(&self) -> i128 {
-        self.totals
-            .borrow()
-            .values()
-            .map(|Total(total)| total)
-            .sum()
+        self.totals.borrow().values().map(|total| total.sum).sum()
     }
 
     /// Returns the counter's value and one total per node, for display. If a node has restarted, the totals of its
     /// incarnations are added up.
     fn displayed_state(&self, cx: &Context) -> Value {
         let mut totals = BTreeMap::from([(cx.id(), 0)]);
-        for (origin, Total(total)) in &*self.totals.borrow() {
-            *totals.entry(&*cx.nodes()[origin.node]).or_default() += total;
+        for (origin, total) in &*self.totals.borrow() {
+            *totals.entry(&*cx.nodes()[origin.node]).or_default() += total.sum;
         }
         // Show a large sum as a string, because `json!` panics on an integer of more than 64 bits.
         let to_json =
@@ -137,8 +155,9 @@ impl Node for PnCounter {
             }),
             Request::Gossip(gossip) => {
                 cx.refuse_clients()?;
-                let new_totals = self.dissemination.handle(cx.sender(), gossip);
-                self.totals.borrow_mut().extend(new_totals);
+                for total in self.dissemination.receive(cx.sender(), gossip) {
+                    self.totals.borrow_mut().insert(total.origin, total);
+                }
                 None
             }
         };
@@ -146,8 +165,7 @@ impl Node for PnCounter {
         Ok(reply)
     }
 
-    async fn background(&self, cx: &Context) {
-        cx.wait_for_cluster().await;
-        self.dissemination.run(cx).await;
+    async fn background(&self, _: &Context) {
+        self.dissemination.run().await;
     }
 }

@@ -22,7 +22,7 @@ mod timestamp;
 
 use std::cell::RefCell;
 
-use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
+use dissemination::{Dissemination, Gossip, Item, Origin, Pace};
 use glomers::prelude::*;
 
 use crate::hardened::micro_op::{MicroOp, execute, write_set};
@@ -60,32 +60,47 @@ pub(crate) enum Reply {
 /// The writes of one transaction. Nodes replicate them as a unit.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct WriteSet {
-    /// The transaction's commit time, in microseconds since the Unix epoch. It comes from the hybrid logical clock of
-    /// the node that executed the transaction.
-    at: u64,
+    timestamp: Timestamp,
     /// The last value written to each register.
     writes: Vec<Write>,
 }
 
 impl WriteSet {
-    /// Applies the writes of a transaction that `origin` has executed.
-    fn apply(&self, origin: Origin, store: &mut Store, clock: &Clock) {
+    fn apply(&self, store: &mut Store, clock: &Clock) {
         // Any transaction that can read these writes must get a later timestamp.
-        clock.observe(self.at);
-        let time = self.at;
-        store.apply(Timestamp { time, origin }, &self.writes);
+        clock.observe(self.timestamp.time);
+        store.apply(self.timestamp, &self.writes);
     }
 }
 
+/// A write set is kept and sent, always as a whole, until later ones have overwritten all of its registers.
 impl Item for WriteSet {
     type Key = Key;
+    type Version = Timestamp;
+    type Legacy = LegacyWriteSet;
 
-    /// Returns the keys of the written registers. Once newer write sets from the same node have overwritten all of
-    /// these registers, the `dissemination` crate stops sending this write set. A peer that missed it gets the newer
-    /// write sets instead. The newer write sets cover the same registers, so the peer never sees a partial transaction.
-    fn keys(&self) -> Vec<Key> {
-        self.writes.iter().map(|(key, _)| *key).collect()
+    fn keys(&self) -> impl Iterator<Item = Key> {
+        self.writes.iter().map(|(key, _)| *key)
     }
+
+    fn version(&self) -> Timestamp {
+        self.timestamp
+    }
+
+    fn from_legacy(legacy: LegacyWriteSet, origin: Origin, _: u64) -> Self {
+        let time = legacy.at;
+        Self {
+            timestamp: Timestamp { time, origin },
+            writes: legacy.writes,
+        }
+    }
+}
+
+/// A write set as release 0.3.0 stored it.
+#[derive(Deserialize)]
+pub(crate) struct LegacyWriteSet {
+    at: u64,
+    writes: Vec<Write>,
 }
 
 /// A node that executes transactions without waiting for other nodes.
@@ -100,9 +115,9 @@ impl Registers {
     pub(crate) fn open(cx: &Context, round: Duration) -> Result<Self> {
         let mut store = Store::default();
         let clock = Clock::default();
-        let restore = |origin, write_set: WriteSet| write_set.apply(origin, &mut store, &clock);
+        let restore = |write_set: &WriteSet| write_set.apply(&mut store, &clock);
         let dissemination =
-            Dissemination::open(cx, "txn-rw-register", Windows::every(round), restore)?;
+            Dissemination::open(cx, "txn-rw-register", Pace::Rounds(round), restore)?;
         Ok(Self {
             store: RefCell::new(store),
             clock,
@@ -118,19 +133,20 @@ impl Registers {
         if writes.is_empty() {
             return;
         }
-        let write_set = WriteSet {
-            at: self.clock.tick(wall_clock),
-            writes,
+        let timestamp = Timestamp {
+            time: self.clock.tick(wall_clock),
+            origin: self.dissemination.origin(),
         };
-        write_set.apply(self.dissemination.origin(), &mut store, &self.clock);
+        let write_set = WriteSet { timestamp, writes };
+        write_set.apply(&mut store, &self.clock);
         self.dissemination.publish(write_set);
     }
 
     /// Applies the write sets of other nodes.
     fn apply_gossip(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
-        for (origin, write_set) in self.dissemination.handle(sender, gossip) {
-            write_set.apply(origin, &mut store, &self.clock);
+        for write_set in self.dissemination.receive(sender, gossip) {
+            write_set.apply(&mut store, &self.clock);
         }
     }
 }
@@ -155,8 +171,7 @@ impl Node for Registers {
         Ok(reply)
     }
 
-    async fn background(&self, cx: &Context) {
-        cx.wait_for_cluster().await;
-        self.dissemination.run(cx).await;
+    async fn background(&self, _: &Context) {
+        self.dissemination.run().await;
     }
 }

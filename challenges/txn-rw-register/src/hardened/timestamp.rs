@@ -4,9 +4,10 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use dissemination::Origin;
+use serde::{Deserialize, Serialize};
 
 /// The timestamp of a transaction. Timestamps are unique.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Timestamp {
     /// A reading of the node's [`Clock`]. A node never gets the same reading twice, unless it restarts.
     pub(crate) time: u64,

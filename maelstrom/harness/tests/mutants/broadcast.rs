@@ -9,7 +9,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::broadcast::{Strategy, Windows};
+use ::broadcast::{Pace, Strategy};
 use eddy_harness::check::Verdict;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
@@ -226,9 +226,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(5, |cx: &Context| {
-            Strategy::Flood.node(cx, Windows::balanced())
-        }),
+        Simulation::new(seed).nodes(5, |cx: &Context| Strategy::Flood.node(cx, Pace::BALANCED)),
     )
 }
 

@@ -159,11 +159,7 @@ fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
 fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
     let make_node = |cx: &Context| {
         let round = Duration::from_millis(cx.rng().random_range(200..400));
-        let windows = Windows {
-            eager: round <= Windows::balanced().round,
-            ..Windows::every(round)
-        };
-        Strategy::Hardened.node(cx, windows)
+        Strategy::Hardened.node(cx, Pace::Rounds(round))
     };
     let options = "-w broadcast --node-count 2 --time-limit 10 --rate 30";
     let builds = Vec::from_iter((0..80).map(|version| {

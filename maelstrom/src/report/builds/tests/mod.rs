@@ -4,7 +4,7 @@ mod calibration;
 
 use std::time::Duration;
 
-use broadcast::{Strategy, Windows};
+use broadcast::{Pace, Strategy};
 use eddy_harness::cluster::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
@@ -136,12 +136,9 @@ fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
 #[test]
 fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
     let builds = [350, 300].map(|round_ms| {
-        let windows = Windows {
-            round: Duration::from_millis(round_ms),
-            ..Windows::balanced()
-        };
+        let pace = Pace::Rounds(Duration::from_millis(round_ms));
         simulate_build("3d", 10, round_ms, move |cx| {
-            Strategy::Hardened.node(cx, windows)
+            Strategy::Hardened.node(cx, pace)
         })
     });
     assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);
