@@ -70,7 +70,7 @@ impl Watch {
         match answer_due(HUB, links) {
             Some(due) if due <= now => self.stranded.insert(Stranded::new(links)).poll(links),
             Some(due) => due,
-            None if links.link(HUB).needs_repair() || self.alarm_at(links) <= now => {
+            None if self.alarm_at(links) <= now => {
                 ask(HUB, links);
                 now + links.round_trips.timeout()
             }
@@ -100,19 +100,29 @@ impl Watch {
         round: &Round,
         links: &mut Links<T>,
     ) {
-        self.round_due = Some(links.now() + round.within.into());
+        let now = links.now();
+        self.round_due = if links.link(HUB).needs_repair() {
+            // A batch is missing, and has been due since the gap appeared. It may only have been overtaken.
+            Some(self.round_due.map_or(now, |due| due.min(now)))
+        } else {
+            Some(now + round.within.into())
+        };
         let acked = links.link(HUB).acked;
         self.unacked.retain(|&(end, _)| end > acked);
 
         if self.is_stranded() && !arrival.is_late {
             // Any batch shows that the hub reaches us. Only a fresh echo shows that we reach the hub too.
-            let recently = links.now().saturating_sub(links.round_trips.timeout());
+            let recently = now.saturating_sub(links.round_trips.timeout());
             if links.link(HUB).has_echoed(recently) {
                 links.link(HUB).asked_at = None;
                 self.stranded = None;
             } else {
                 ask(HUB, links);
             }
+        }
+        // One ask moves one message of values each way.
+        if arrival.ends_ask && links.link(HUB).needs_repair() {
+            ask(HUB, links);
         }
         for &leaf in &round.unreached {
             if links.leaves().contains(&leaf) {
@@ -250,7 +260,7 @@ impl Stranded {
             }
         }
 
-        // One ask moves one message of values each way. A search must not start a long transfer with every leaf.
+        // A search must not start a long transfer with every leaf.
         let is_partner = self.partner == Some(candidate);
         if (is_partner || arrival.peer == self.guest) && links.link(arrival.peer).needs_repair() {
             links.ask(arrival.peer, hub_cursor, peer_note(false, links));

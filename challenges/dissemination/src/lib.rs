@@ -335,7 +335,7 @@ impl Hub {
         let was_direct = self.pacer.plan().direct.is_some();
         let network = links.round_trips.network_of(links.leaves().len());
         self.pacer.update(network, now);
-        if was_direct && self.pacer.plan().direct.is_none() {
+        if was_direct && network.is_some() && self.pacer.plan().direct.is_none() {
             // Until they hear that two hops fit, the leaves send every value to every node.
             self.schedule_round(Some(Duration::ZERO), now);
         }

@@ -126,11 +126,13 @@ pub(crate) struct Link {
     /// Positions in our log: the end of our last batch, and the peer's last acknowledgement.
     sent: u64,
     pub(crate) acked: u64,
-    /// The position in our log up to which asks must bring the peer.
+    /// The position in our log up to which asks must bring the peer, or 0 once they have.
     target: u64,
     /// Positions in the peer's log: how far we have read it without a gap, and how far we know it to reach.
     received: u64,
     length: u64,
+    /// The range of a batch that has overtaken an earlier one.
+    early: Range<u64>,
     /// The peer's last clock, and when it arrived.
     heard: Option<(u64, Time)>,
     /// When we sent the newest batch that the peer has echoed.
@@ -407,11 +409,19 @@ impl<T: Item> Links<T> {
 
         let link = self.link(peer);
         link.acked = if is_for_us { ack.1 } else { 0 };
+        if link.acked >= link.target {
+            link.target = 0;
+        }
         // The rest of a cut ask or answer takes another ask, whereas the rest of the news is on its way.
         let has_rest = head.is_cut && head.kind != Kind::News;
         link.length = link.length.max(end.saturating_add(has_rest.into()));
         if is_gapless {
             link.received = link.received.max(end);
+        } else if is_for_us && head.after.0 == sender {
+            link.early = head.after.1..end;
+        }
+        if link.early.contains(&link.received) {
+            link.received = link.early.end;
         }
         if peer == HUB && is_gapless && !head.is_cut && end == link.length {
             self.add_checkpoint();

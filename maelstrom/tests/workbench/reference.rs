@@ -78,7 +78,8 @@ impl Program {
 
 /// Returns one program for each step of a lesson. A lesson builds up a challenge's solution in steps, and `--strategy`
 /// selects a step. The last step is the hardened solution, which is the default and so needs no arguments. The step
-/// `durable` is left out, because without a crash it sends what `simple` does, and would only crowd the rankings.
+/// `durable` is left out, because without a crash it sends what `simple` does, and would only crowd the rankings. So is
+/// `clusters`, whose gain no ranking shows.
 fn lesson_steps<S: ValueEnum>(
     bin: &'static str,
     challenges: &'static [&'static str],
@@ -97,7 +98,7 @@ fn lesson_steps<S: ValueEnum>(
         }
     };
     let steps = S::value_variants().iter().map(to_program).collect();
-    without(&["durable"], steps)
+    without(&["durable", "clusters"], steps)
 }
 
 fn broadcast_steps(challenges: &'static [&'static str]) -> Vec<Program> {

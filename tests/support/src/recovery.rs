@@ -43,10 +43,10 @@ pub struct Bounds {
 impl Bounds {
     /// The bounds of the solutions that reply without waiting for another node.
     ///
-    /// In `dissemination`, a restart takes longest: 5 s of waiting for the cluster, 1.2 s until the hub asks, and two rounds
-    /// of up to 2 s. After a partition of 30 s, a backoff of 1.5 s precedes those rounds. g-counter needs the same wait and
-    /// one refresh. The failover here covers only replies, which wait for no timeout. `claims::delivery` checks that
-    /// writes spread.
+    /// In `dissemination`, a restart takes longest: 5 s of waiting for the cluster, 1.4 s until a leaf gives up on its hub,
+    /// and a round of up to 2 s. After a partition of 30 s, a backoff of 3 s precedes that round. g-counter needs the same
+    /// wait and one refresh. The failover here covers only replies, which wait for no timeout. `claims::delivery` checks
+    /// that writes spread.
     pub const ALWAYS_AVAILABLE: Self = Self {
         recovery: Bound::fast_and_slow(secs(15), secs(20)),
         failover: Bound::of(secs(1)),
