@@ -59,7 +59,7 @@
 //! | [`id`], [`peers`], [`nodes`], [`sender`] | Identify this node, its cluster and a request's sender. |
 //! | [`send`] | Send a message once. The network may lose it. |
 //! | [`call`] | Send a request, and wait for its reply. |
-//! | [`retry`] | Run an operation again after a transient error. |
+//! | [`retry`] | Run an operation again after a transient error. A late reply still counts. |
 //! | [`deliver`] | Retry a request in the background until it is acknowledged. |
 //! | [`lin_kv`], [`seq_kv`], [`lww_kv`], [`lin_tso`] | Use Maelstrom's services. |
 //! | [`store`], [`recover`] | Keep records across a crash. |

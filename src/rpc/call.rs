@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use tokio::time::{Sleep, sleep};
 
+use super::attempts::{Attempts, LateReplies};
 use crate::diagnostics::backlog::Backlog;
 use crate::diagnostics::trace::{Awaited, Caller, note_wait};
 use crate::outbox::{HeaderField, ToJson};
@@ -34,13 +35,14 @@ const FIRST_ID_BITS: u32 = 48;
 const GOLDEN_RATIO_STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// The unparsed body of a reply, or the error that has ended the call.
-type RawReply = Result<Box<RawValue>>;
+pub(super) type RawReply = Result<Box<RawValue>>;
 
 impl Context {
     /// Sends a request and returns the future of its reply.
     ///
     /// The request is sent immediately, even if the [`Call`] is never awaited. The timeout is one
-    /// second unless [`set_call_timeout`](Self::set_call_timeout) has set another.
+    /// second unless [`set_call_timeout`](Self::set_call_timeout) has set another. Within a
+    /// [`retry`](Self::retry), a reply that misses the timeout completes the next attempt.
     ///
     /// The type of the reply can be an enum like [`Node::Request`](crate::Node::Request), with or
     /// without a serde tag: the `type` of the reply selects the variant. Any other type gets the
@@ -60,10 +62,11 @@ impl Context {
     /// [`ErrorCode::MalformedRequest`]: crate::ErrorCode::MalformedRequest
     #[track_caller]
     pub fn call<R>(&self, dest: &str, body: &(impl Serialize + ?Sized)) -> Call<R> {
-        self.call_within(self.call_timeout(), dest, body)
+        self.call_with_caller(Location::caller(), None, dest, &body)
     }
 
     /// Sends a request like [`call`](Self::call), with this timeout instead of the default one.
+    /// A reply that misses it never counts, even within a [`retry`](Self::retry).
     #[track_caller]
     pub fn call_within<R>(
         &self,
@@ -71,7 +74,7 @@ impl Context {
         dest: &str,
         body: &(impl Serialize + ?Sized),
     ) -> Call<R> {
-        self.call_with_caller(Location::caller(), timeout, dest, &body)
+        self.call_with_caller(Location::caller(), Some(timeout), dest, &body)
     }
 
     /// Sets the timeout of this node's later [`call`](Self::call)s.
@@ -89,21 +92,26 @@ impl Context {
         self.shared.calls.late_replies.get()
     }
 
-    pub(crate) fn call_timeout(&self) -> Duration {
+    fn call_timeout(&self) -> Duration {
         let default = self.shared.calls.default_timeout.get();
         default.saturating_mul(self.timeout_factor)
     }
 
-    /// Sends a request like [`call_within`](Self::call_within), on behalf of `caller`.
+    /// Sends a request on behalf of `caller`: like [`call_within`](Self::call_within) if there is a
+    /// timeout, and otherwise like [`call`](Self::call).
     pub(crate) fn call_with_caller<R>(
         &self,
         caller: Caller,
-        timeout: Duration,
+        timeout: Option<Duration>,
         dest: &str,
         body: &dyn ToJson,
     ) -> Call<R> {
+        let (timeout, late_replies) = match timeout {
+            Some(timeout) => (timeout, LateReplies::Ignore),
+            None => (self.call_timeout(), LateReplies::Accept),
+        };
         let raw = RawCall {
-            guard: self.start_call(dest, body),
+            attempts: Attempts::send(self, dest, body, late_replies),
             dest: dest.into(),
             timeout,
             timer: Box::pin(sleep(timeout)),
@@ -160,7 +168,7 @@ impl<R: DeserializeOwned> Future for Call<R> {
 
 /// The part of a [`Call`] that does not depend on the type of its reply, and so is compiled once.
 struct RawCall {
-    guard: CallGuard,
+    attempts: Attempts,
     dest: Box<str>,
     timeout: Duration,
     timer: Pin<Box<Sleep>>,
@@ -169,10 +177,11 @@ struct RawCall {
 
 impl RawCall {
     fn poll(&mut self, task: &mut task::Context<'_>) -> Poll<RawReply> {
-        if let Poll::Ready(reply) = self.guard.poll_reply(task) {
+        if let Poll::Ready(reply) = self.attempts.poll_reply(task) {
             return Poll::Ready(reply);
         }
         if self.timer.as_mut().poll(task).is_ready() {
+            self.attempts.leave_to_retry();
             let text = format!("no reply from {} within {:?}", self.dest, self.timeout);
             return Poll::Ready(Err(Error::timeout(text)));
         }
@@ -257,6 +266,10 @@ pub(super) struct CallGuard {
 }
 
 impl CallGuard {
+    pub(super) fn has_reply(&self) -> bool {
+        self.calls.slots.borrow()[&self.msg_id].reply.is_some()
+    }
+
     pub(super) fn poll_reply(&self, task: &mut task::Context<'_>) -> Poll<RawReply> {
         let mut slots = self.calls.slots.borrow_mut();
         let slot = slots

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rand::RngExt;
 use tokio::time::{Instant, timeout_at};
 
+use super::attempts::share_attempts;
 use crate::diagnostics::trace::{Awaited, Caller, sleep};
 use crate::{Context, Error, ErrorCode, Result};
 
@@ -65,6 +66,11 @@ impl Context {
     /// timeouts, crashes and unknown codes, after which the operation **may have taken effect**. So
     /// `attempt` must be safe to apply more than once.
     ///
+    /// A slow reply is not wasted. If a call times out, and the next call sends the same request to
+    /// the same node, a reply to either completes that call. The reply can thus be older than the
+    /// attempt that gets it, though never older than the retry. If that matters, as it does for
+    /// measuring a round trip, use [`call_within`](Self::call_within).
+    ///
     /// # Errors
     ///
     /// Returns the first error that is not transient, or a transient one if the time limit of the
@@ -93,8 +99,9 @@ impl Context {
     /// Retries like [`retry`](Self::retry), and doubles the timeout of the calls in `attempt` after
     /// each attempt that times out, up to eight times the default.
     ///
-    /// With a fixed timeout, no attempt ever succeeds on a network whose round trips take longer.
-    /// `attempt` must make its calls through the context that it is given.
+    /// Use it for an attempt that makes several calls, or whose request changes. A late reply does
+    /// not help such an attempt, so with a fixed timeout it never succeeds on a network whose round
+    /// trips take longer. `attempt` must make its calls through the context that it is given.
     ///
     /// # Errors
     ///
@@ -127,7 +134,7 @@ impl Context {
             .time_limit
             .and_then(|limit| Instant::now().checked_add(limit));
         let mut history = History::default();
-        let attempts = async {
+        let attempts = share_attempts(async {
             loop {
                 history.is_attempting = true;
                 match attempt().await {
@@ -137,7 +144,7 @@ impl Context {
                 }
                 backoff.pause(history.failures, self, caller).await;
             }
-        };
+        });
         match deadline {
             Some(deadline) => timeout_at(deadline, attempts)
                 .await

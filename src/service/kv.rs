@@ -61,7 +61,8 @@ impl Kv {
         }
     }
 
-    /// Sets the timeout of each request. The default is the timeout of [`Context::call`].
+    /// Sets the timeout of each request, as [`Context::call_within`] does. By default, a request
+    /// waits like [`Context::call`].
     pub fn within(self, timeout: Duration) -> Self {
         Self {
             timeout: Some(timeout),
@@ -220,8 +221,7 @@ impl Kv {
     }
 
     fn call<R>(&self, caller: Caller, request: &impl Serialize) -> Call<R> {
-        let timeout = self.timeout.unwrap_or_else(|| self.cx.call_timeout());
         self.cx
-            .call_with_caller(caller, timeout, self.service, request)
+            .call_with_caller(caller, self.timeout, self.service, request)
     }
 }

@@ -31,10 +31,9 @@ impl Tso {
     pub fn next(&self) -> impl Future<Output = Result<u64>> {
         let caller = Location::caller();
         async move {
-            let timeout = self.cx.call_timeout();
             let TsOk { ts } = self
                 .cx
-                .call_with_caller(caller, timeout, "lin-tso", &Ts {})
+                .call_with_caller(caller, None, "lin-tso", &Ts {})
                 .await?;
             Ok(ts)
         }

@@ -5,6 +5,7 @@ mod delivery;
 mod hostile;
 mod init;
 mod journal;
+mod late_replies;
 mod lifecycle;
 mod pending;
 mod relaying;

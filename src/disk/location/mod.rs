@@ -65,14 +65,14 @@ pub(crate) fn find_disk(cx: &Context, format: Format) -> Result<Box<dyn Disk>> {
 fn search_temp_dir(cx: &Context, root: &Path) -> Result<TempDir, Interruption> {
     let mut setup = cx.shared.host.setup.borrow_mut();
     let setup = setup.as_mut().expect("only a constructor opens the disk");
-    let nodes = cx.nodes().iter().map(ToString::to_string).collect();
-    let mut stdout = io::stdout();
-    let search = Search::new(cx.id(), nodes, setup, &mut stdout, cx.rng().random());
+    let node = cx.id();
+    let nodes = Vec::from_iter(cx.nodes().iter().map(ToString::to_string));
+    let random = cx.rng().random();
     let run_search = || {
         tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .build()?
-            .block_on(search.run(root))
+            .block_on(Search::new(node, &nodes, setup, &mut io::stdout(), random).run(root))
     };
     thread::scope(|scope| scope.spawn(run_search).join()).expect("the search does not panic")
 }

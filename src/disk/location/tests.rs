@@ -28,7 +28,7 @@ struct Start {
     outcome: Result<TempDir, Interruption>,
     /// The destination and the type of each message, and the milliseconds after which it was sent.
     sent: Vec<String>,
-    /// The bodies of the messages that the node gets, other than replies.
+    /// The bodies of the messages that the node gets.
     passed_on: Vec<Value>,
 }
 
@@ -109,8 +109,8 @@ impl Harness {
                 }
             }
         };
-        let nodes = vec!["n0".to_owned(), "n1".to_owned()];
-        let search = Search::new("n0", nodes, &mut setup, &mut output, random << 32);
+        let nodes = ["n0".to_owned(), "n1".to_owned()];
+        let search = Search::new("n0", &nodes, &mut setup, &mut output, random << 32);
         let outcome = paused_runtime().block_on(async {
             tokio::spawn(async move {
                 sleep(Duration::from_millis(input_ms)).await;
@@ -125,7 +125,6 @@ impl Harness {
         let passed_on = serde_json::Deserializer::from_slice(&setup.inbox.take_lines())
             .into_iter::<Value>()
             .map(|message| message.unwrap()["body"].take())
-            .filter(|body| body.get("in_reply_to").is_none())
             .collect();
         Start {
             outcome,
@@ -187,10 +186,8 @@ fn idle_node_asks_lin_kv_only_after_five_seconds() {
 #[test]
 fn reply_to_the_first_attempt_counts_after_a_retry() {
     let start = Harness::new(2800).start(1, &[line("c1", read_request())], FOREVER);
-    assert_eq!(
-        start.sent,
-        ["0 c0 init_ok", "50 lin-kv cas", "1050 lin-kv cas"]
-    );
+    let attempts = start.sent.iter().filter(|sent| sent.ends_with("cas"));
+    assert_eq!(attempts.count(), 2, "{:?}", start.sent);
     assert_eq!(start.passed_on, [read_request()]);
     assert!(start.outcome.is_ok());
 }

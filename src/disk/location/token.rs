@@ -7,22 +7,27 @@
 //! the key exists. If it does, this is a restart, and the key names the directory.
 //!
 //! Maelstrom's services may not be running before all nodes have answered `init`. So the search
-//! answers `init` itself, and holds all later messages until the node exists.
+//! answers `init` itself, and holds all later messages until the node exists. It runs on another
+//! thread than the node, and therefore calls lin-kv through a [`Context`] of its own.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
 use std::path::Path;
+use std::pin::pin;
+use std::rc::Rc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::temp_dir::{self, TempDir};
+use crate::host::Host;
 use crate::inbox::Setup;
-use crate::outbox::{HeaderField, Outbox};
+use crate::outbox::HeaderField;
 use crate::startup::STARTUP_TIMEOUT;
-use crate::wire::{self, Message};
-use crate::{ErrorCode, Result};
+use crate::wire::{self, Init, Message};
+use crate::{Backoff, Context, ErrorCode, NodeId, Result, Seams};
 
 /// What a user can do if the search fails.
 pub(super) const ADVICE: &str = "Outside of Maelstrom and Eddy, give it one with \
@@ -35,10 +40,6 @@ const PIPE_GRACE: Duration = Duration::from_millis(50);
 /// How long a client's request is held. Maelstrom's clients give up after 5 s. A shorter wait would
 /// refuse the first requests on a slow network.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(4500);
-
-/// The pause after the first attempt of a request to lin-kv. It doubles up to [`MAX_RETRY_INTERVAL`].
-const FIRST_RETRY_INTERVAL: Duration = Duration::from_secs(1);
-const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(8);
 
 /// The reason why a search has found no directory.
 #[derive(Debug)]
@@ -65,13 +66,11 @@ impl From<io::Error> for Interruption {
 
 /// The search for a node's directory.
 pub(super) struct Search<'a> {
-    node: &'a str,
-    nodes: Vec<String>,
+    cx: Context,
     setup: &'a mut Setup,
-    output: &'a mut (dyn Write + Send),
+    output: &'a mut dyn Write,
     /// The source of the token and of the requests' IDs, which must differ in every start.
     random: u64,
-    last_msg_id: u64,
     has_message: bool,
     /// The lines that the node will get, in order.
     held: Vec<Vec<u8>>,
@@ -81,20 +80,26 @@ pub(super) struct Search<'a> {
 
 impl<'a> Search<'a> {
     pub(super) fn new(
-        node: &'a str,
-        nodes: Vec<String>,
+        node: &str,
+        nodes: &[String],
         setup: &'a mut Setup,
-        output: &'a mut (dyn Write + Send),
+        output: &'a mut dyn Write,
         random: u64,
     ) -> Self {
+        let init = Init {
+            node_id: node.into(),
+            node_ids: nodes.iter().map(|node| NodeId::from(&**node)).collect(),
+        };
+        let host = Host::new(
+            Seams::simulated(random),
+            Box::new(|_, _| unreachable!("the search opens no disk")),
+            oneshot::channel().0,
+        );
         Self {
-            node,
-            nodes,
+            cx: Context::new(init, Rc::new(host)),
             setup,
             output,
             random,
-            // Many JSON parsers are exact only up to 53 bits.
-            last_msg_id: random >> 16,
             has_message: false,
             held: Vec::new(),
             timeouts: VecDeque::new(),
@@ -124,81 +129,88 @@ impl<'a> Search<'a> {
     /// Waits like [`Context::wait_for_cluster`](crate::Context::wait_for_cluster).
     async fn wait_for_cluster(&mut self) -> Result<(), Interruption> {
         let start = Instant::now();
-        while self.receive(start + PIPE_GRACE).await? {}
-        while !self.has_message && self.receive(start + STARTUP_TIMEOUT).await? {}
+        while let Ok(outcome) = timeout_at(start + PIPE_GRACE, self.receive()).await {
+            outcome?;
+        }
+        while !self.has_message
+            && let Ok(outcome) = timeout_at(start + STARTUP_TIMEOUT, self.receive()).await
+        {
+            outcome?;
+        }
         Ok(())
     }
 
     /// Stores `token` in lin-kv unless this node has one, and returns the token that lin-kv then holds.
     async fn claim(&mut self, token: &str) -> Result<String, Interruption> {
-        let key = format!("glomers/data-dir/{}", self.node);
-        let create = json!({"type": "cas", "key": key, "from": token, "to": token, "create_if_not_exists": true});
-        let stored = match self.call_lin_kv(create).await? {
-            Ok(_) => return Ok(token.to_owned()),
+        let key = format!("glomers/data-dir/{}", self.cx.id());
+        let create = async |cx: &Context| cx.lin_kv().create_if_absent(&key, token).await;
+        let stored = match self.retry(create).await? {
+            Ok(()) => return Ok(token.to_owned()),
             Err(error) if error.code == ErrorCode::PreconditionFailed => {
+                let read = async |cx: &Context| cx.lin_kv().read::<Value>(&key).await;
                 // This is a restart, so the node must not fall back to an empty memory.
-                let read = self.call_lin_kv(json!({"type": "read", "key": key})).await;
-                read.map_err(Interruption::into_error)?
+                self.retry(read).await.map_err(Interruption::into_error)?
             }
             Err(error) => Err(error),
         };
         match stored {
-            Ok(reply) => Ok(reply["value"].as_str().unwrap_or_default().to_owned()),
+            Ok(value) => Ok(value
+                .unwrap_or_default()
+                .as_str()
+                .unwrap_or_default()
+                .to_owned()),
             Err(error) => Err(io::Error::other(format!("lin-kv failed: {error}")).into()),
         }
     }
 
-    /// Retries a request until any of its attempts gets a reply other than a transient error.
-    async fn call_lin_kv(&mut self, request: Value) -> Result<Result<Value>, Interruption> {
-        let first_msg_id = self.last_msg_id + 1;
-        let mut interval = FIRST_RETRY_INTERVAL;
+    /// Retries a call, and meanwhile stands in for the event loop.
+    async fn retry<T>(
+        &mut self,
+        attempt: impl AsyncFnMut(&Context) -> Result<T>,
+    ) -> Result<Result<T>, Interruption> {
+        let cx = self.cx.clone();
+        let mut call = pin!(cx.retry_patiently(Backoff::default(), attempt));
         loop {
-            self.last_msg_id += 1;
-            self.write("lin-kv", HeaderField::MsgId(self.last_msg_id), &request)?;
-            let retry_at = Instant::now() + interval;
-            interval = MAX_RETRY_INTERVAL.min(2 * interval);
-            while self.receive(retry_at).await? {
-                if let Some((msg_id, reply)) = self.held.last().and_then(|line| parse_reply(line))
-                    && (first_msg_id..=self.last_msg_id).contains(&msg_id)
-                {
-                    self.held.pop();
-                    if !reply.as_ref().is_err_and(|error| error.is_transient()) {
-                        return Ok(reply);
-                    }
-                }
+            tokio::select! {
+                biased;
+                outcome = &mut call => return Ok(outcome),
+                () = cx.shared.host.outbox.wait_for_message() => self.flush()?,
+                outcome = self.receive() => outcome?,
             }
         }
     }
 
-    /// Holds the next line, or returns `false` at the deadline. Answers overdue requests meanwhile.
-    async fn receive(&mut self, deadline: Instant) -> Result<bool, Interruption> {
-        loop {
+    /// Takes the next line, and answers overdue requests meanwhile. Canceling the call loses nothing.
+    async fn receive(&mut self) -> Result<(), Interruption> {
+        let line = loop {
             let now = Instant::now();
             while let Some((_, position)) = self.timeouts.pop_front_if(|(at, _)| *at <= now) {
                 self.answer_overdue(position)?;
             }
-            if deadline <= now {
-                return Ok(false);
+            let next_line = self.setup.inbox.next_line();
+            let Some(&(wake_at, _)) = self.timeouts.front() else {
+                break next_line.await;
+            };
+            if let Ok(line) = timeout_at(wake_at, next_line).await {
+                break line;
             }
-            let wake_at = self
-                .timeouts
-                .front()
-                .map_or(deadline, |(at, _)| deadline.min(*at));
-            if let Ok(line) = timeout_at(wake_at, self.setup.inbox.next_line()).await {
-                self.hold(line.ok_or(Interruption::EndOfInput)?);
-                return Ok(true);
-            }
-        }
+        };
+        self.dispatch(line.ok_or(Interruption::EndOfInput)?);
+        Ok(())
     }
 
-    fn hold(&mut self, line: Vec<u8>) {
+    /// Passes a reply to its call, and holds any other line for the node.
+    fn dispatch(&mut self, line: Vec<u8>) {
         if let Some(message) = parse(&line) {
             self.has_message = true;
-            let is_from_client = !self.nodes.iter().any(|node| *node == message.src);
-            let is_reply = message
-                .body
-                .is_ok_and(|body| body.header.in_reply_to.is_some());
-            if is_from_client && !is_reply && message.msg_id.is_some() {
+            if let Ok(body) = &message.body
+                && let Some(in_reply_to) = body.header.in_reply_to
+            {
+                self.cx
+                    .complete_call(in_reply_to, wire::reply_or_error(body));
+                return;
+            }
+            if !self.cx.is_node(&message.src) && message.msg_id.is_some() {
                 let timeout = (Instant::now() + REQUEST_TIMEOUT, self.held.len());
                 self.timeouts.push_back(timeout);
             }
@@ -224,31 +236,21 @@ impl<'a> Search<'a> {
     }
 
     fn reply(&mut self, request: &[u8], body: Value) -> io::Result<()> {
-        match parse(request) {
-            Some(Message {
-                src,
-                msg_id: Some(msg_id),
-                ..
-            }) => self.write(&src, HeaderField::InReplyTo(msg_id), &body),
-            _ => Ok(()),
+        if let Some(message) = parse(request)
+            && let Some(msg_id) = message.msg_id
+        {
+            let field = HeaderField::InReplyTo(msg_id);
+            self.cx.write_message(&message.src, Some(field), &body)?;
         }
+        self.flush()
     }
 
-    fn write(&mut self, dest: &str, field: HeaderField<'_>, body: &Value) -> io::Result<()> {
-        let outbox = Outbox::default();
-        outbox.write_message(self.node, dest, Some(field), body)?;
+    fn flush(&mut self) -> io::Result<()> {
+        let outbox = &self.cx.shared.host.outbox;
         outbox.flush(outbox.len(), self.output)
     }
 }
 
 fn parse(line: &[u8]) -> Option<Message<'_>> {
     Message::parse(str::from_utf8(line).ok()?).ok()
-}
-
-/// Returns the ID of the request that a line answers, and the answer.
-fn parse_reply(line: &[u8]) -> Option<(u64, Result<Value>)> {
-    let body = parse(line)?.body.ok()?;
-    let msg_id = body.header.in_reply_to?.get().parse().ok()?;
-    let reply = wire::reply_or_error(&body).and_then(|json| Ok(serde_json::from_str(json.get())?));
-    Some((msg_id, reply))
 }
