@@ -22,6 +22,7 @@ pub mod odd_requests;
 mod options;
 pub mod preconditions;
 pub mod sentences;
+pub mod slow_network;
 mod slow_node;
 pub mod start;
 pub mod table;

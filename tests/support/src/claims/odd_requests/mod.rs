@@ -5,6 +5,7 @@
 //! must be refused if a client sends it.
 
 mod cluster;
+pub mod digits;
 mod odd;
 
 use std::collections::BTreeMap;
@@ -19,7 +20,7 @@ use tokio::time::sleep;
 use self::cluster::{Cluster, NODES};
 use super::{Challenge, Solution, WriteAndRead};
 
-/// The time for an election, or for a write to reach all nodes. The hardened g-counter caches totals for 3 s.
+/// The time for an election, or for a write to reach all nodes. The hardened g-counter caches totals for up to 2.6 s.
 const SETTLE_TIME: Duration = secs(5);
 
 pub fn odd_value_in_any_field_halts_no_solution(challenge: &Challenge) {
