@@ -167,12 +167,22 @@ impl<M: StateMachine> PendingCommands<M> {
     /// Sends a command's output to the waiting client. Does nothing if the command came from another node or from an
     /// earlier process of this node.
     pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
-        let is_own_command = *stamped.node == *self.session_name && stamped.boot == self.boot;
-        let command = is_own_command.then(|| self.pending.remove(&stamped.sequence));
+        let command = self
+            .is_own(stamped)
+            .then(|| self.pending.remove(&stamped.sequence));
         if let Some(command) = command.flatten() {
             // The client may have given up.
             let _ = command.client.send(output.clone());
         }
+    }
+
+    /// Returns whether this process has submitted a command that is about to be completed, and no longer waits for it.
+    pub(super) fn has_abandoned(&self, stamped: &Stamped<M::Command>) -> bool {
+        self.is_own(stamped) && !self.pending.contains_key(&stamped.sequence)
+    }
+
+    fn is_own(&self, stamped: &Stamped<M::Command>) -> bool {
+        *stamped.node == *self.session_name && stamped.boot == self.boot
     }
 
     /// Completes the pending commands whose effects are already part of a newly installed snapshot. This node never
@@ -270,6 +280,12 @@ impl PendingReads {
             .filter_map(|batch| batch.attempt.as_ref())
             .map(|attempt| attempt.sent_at + retry_interval)
             .min()
+    }
+
+    /// Returns whether a batch is still waiting. If the leader answers one that is not, it has missed the timeout of the
+    /// reads, or at least the retry of their request.
+    pub(super) fn is_pending(&self, id: ReadId) -> bool {
+        self.pending.contains_key(&id)
     }
 
     /// Records the read indexes that the leader returned.

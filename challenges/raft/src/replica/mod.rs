@@ -22,9 +22,10 @@ use glomers::{Context, Error, NodeId, Result};
 use rand::RngExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::Notify;
+use tokio::sync::oneshot::error::RecvError;
+use tokio::sync::{Notify, oneshot};
 use tokio::task::yield_now;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use self::clients::{Attempt, PendingCommands, PendingReads, ProcessId};
 use self::leader_watch::LeaderWatch;
@@ -41,6 +42,10 @@ use crate::wal::Wal;
 /// The maximum number of pending client requests, counting both commands and queued reads. Further requests fail with
 /// the error "temporarily unavailable".
 const MAX_PENDING_REQUESTS: usize = 10_000;
+
+/// How long a request may wait for a leader that is known to be slow. Maelstrom's clients wait for ten times the latency
+/// at most, so this covers latencies of up to 3 s. A longer wait would only keep more requests in memory.
+const SLOW_LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
@@ -77,7 +82,8 @@ pub type Message<M> = Envelope<LogCommand<M>>;
 pub struct Options {
     /// The protocol's timeouts and size limits.
     pub raft: Config,
-    /// How long a client's request may take before it fails. This should be less than the client's own timeout.
+    /// How long a client's request may take before it fails. This should be less than the client's own timeout. On a
+    /// network that has proved too slow for it, a request waits longer, but only while a leader is known.
     pub request_timeout: Duration,
     /// A follower forwards commands and reads to the leader. This is how long it waits before it retries.
     pub retry_interval: Duration,
@@ -121,6 +127,8 @@ struct State<M: StateMachine> {
     replicated_state: ReplicatedState<M>,
     commands: PendingCommands<M>,
     reads: PendingReads,
+    /// Whether the leader has answered a request too late, and none quickly since.
+    is_leader_slow: bool,
     /// The reason why this replica has stopped.
     failure: Option<String>,
 }
@@ -157,6 +165,7 @@ impl<M: StateMachine> Replica<M> {
             replicated_state: ReplicatedState::default(),
             commands: PendingCommands::new(&id, process_id, wal.boot()),
             reads: PendingReads::new(process_id),
+            is_leader_slow: false,
             failure: None,
         };
         Ok(Self {
@@ -177,7 +186,6 @@ impl<M: StateMachine> Replica<M> {
     /// case, the command was not applied and never will be. Any other error is indefinite: the command may have been
     /// applied, or may be applied later.
     pub async fn execute(&self, command: M::Command) -> Result<M::Output> {
-        let deadline = Instant::now() + self.options.request_timeout;
         let (sequence, outcome) = self
             .state
             .borrow_mut()
@@ -185,10 +193,10 @@ impl<M: StateMachine> Replica<M> {
             .commands
             .accept(command);
         self.input_arrived.notify_one();
-        match timeout_at(deadline, outcome).await {
-            Ok(Ok(output)) => Ok(output),
-            Ok(Err(_)) => Err(Error::crash("the outcome of the command is not known here")),
-            Err(_) => {
+        match self.wait_for(outcome).await {
+            Some(Ok(output)) => Ok(output),
+            Some(Err(_)) => Err(Error::crash("the outcome of the command is not known here")),
+            None => {
                 let mut state = self.state.borrow_mut();
                 let error = state.commands.abandon(sequence);
                 Err(state.add_admission_context(error))
@@ -203,15 +211,39 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// Returns "temporarily unavailable" if the request times out before a majority has confirmed the read.
     pub async fn read<T>(&self, view: impl FnOnce(&M) -> T) -> Result<T> {
-        let deadline = Instant::now() + self.options.request_timeout;
         let confirmation = self.state.borrow_mut().ensure_accepting()?.reads.accept();
         self.input_arrived.notify_one();
-        match timeout_at(deadline, confirmation).await {
-            Ok(Ok(())) => Ok(view(self.state.borrow().replicated_state.machine())),
+        match self.wait_for(confirmation).await {
+            Some(Ok(())) => Ok(view(self.state.borrow().replicated_state.machine())),
             _ => {
                 let text = "no majority confirms that the state here is current";
                 let error = Error::temporarily_unavailable(text);
                 Err(self.state.borrow().add_admission_context(error))
+            }
+        }
+    }
+
+    /// Waits for the outcome of a request. Returns `None` if the request times out.
+    ///
+    /// A fixed timeout would fail every request on a network whose round trips take longer. So once the leader has
+    /// answered too late, requests wait for as long as there is a leader.
+    async fn wait_for<T>(&self, mut outcome: oneshot::Receiver<T>) -> Option<Result<T, RecvError>> {
+        let request_timeout = self.options.request_timeout;
+        let started_at = Instant::now();
+        loop {
+            let result = timeout(request_timeout, &mut outcome).await;
+            let waited = started_at.elapsed();
+            let mut state = self.state.borrow_mut();
+            if let Ok(outcome) = result {
+                // Another request may take twice as many round trips as this one.
+                if waited < request_timeout / 2 {
+                    state.is_leader_slow = false;
+                }
+                return Some(outcome);
+            }
+            let has_slow_leader = state.is_leader_slow && state.raft.leader_id().is_some();
+            if !has_slow_leader || waited >= SLOW_LEADER_TIMEOUT {
+                return None;
             }
         }
     }
@@ -455,9 +487,14 @@ impl<M: StateMachine> State<M> {
                 .replicated_state
                 .apply(entry.index, entry.command.as_ref());
             if let (Some(stamped), Some(outcome)) = (&entry.command, outcome) {
+                self.is_leader_slow |= self.commands.has_abandoned(stamped);
                 self.commands.complete(stamped, outcome);
             }
         }
+        self.is_leader_slow |= output
+            .reads
+            .iter()
+            .any(|(id, _)| !self.reads.is_pending(*id));
         self.reads.record_read_indexes(&output.reads);
         self.reads
             .serve_ready_reads(self.replicated_state.applied_index());

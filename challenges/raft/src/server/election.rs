@@ -6,7 +6,8 @@
 //! and does not depose a working leader when the partition heals.
 //!
 //! Two servers whose timeouts expire within one message delay would both win their pre-votes, and split the vote. They
-//! see each other's requests first, so one of them gives way.
+//! see each other's requests first, so one of them gives way. On a slow network it does so for longer, because the
+//! other's request for votes is several timeouts away.
 //!
 //! If an election times out, the candidate starts a pre-vote for the next term, but keeps counting late votes for the
 //! current term. An election can therefore succeed even if messages take longer than the timeout.
@@ -20,17 +21,42 @@ use super::progress::Leader;
 use super::{Raft, Role};
 use crate::message::{Command, Index, Rpc, Term, Voters};
 
+/// The most election timeouts for which a candidate keeps giving way after the first reply to its pre-vote. By default,
+/// that covers latencies of up to 2 s. After a partition, a rival that cannot win delays the election by as much.
+const MAX_PATIENCE: u32 = 5;
+
 /// A candidate's tally of pre-votes and votes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Candidate {
     /// Servers that were asked for a pre-vote since the last election timeout.
     asked_servers: BTreeSet<NodeId>,
     /// Servers that would vote for the candidate in the next term. The candidate is among them unless it has given way
-    /// to a rival since its last election timeout.
+    /// to a rival since its last election timeout, or still has patience with that rival.
     pre_votes: BTreeSet<NodeId>,
     /// Servers that voted for the candidate in the current term. The set is empty until the candidate wins a pre-vote
     /// and starts the election.
     votes: BTreeSet<NodeId>,
+    /// Whether any server has replied to a pre-vote.
+    has_reply: bool,
+    /// Counts the election timeouts up until the first reply, and down after it. It is thus positive for two round trips,
+    /// and always 0 on a fast network.
+    patience: u32,
+}
+
+impl Candidate {
+    /// Begins the next attempt of the server `id`.
+    fn retry(&mut self, id: &NodeId) {
+        let is_first_attempt = self.asked_servers.is_empty();
+        if self.has_reply {
+            self.patience = self.patience.saturating_sub(1);
+        } else if !is_first_attempt {
+            self.patience = MAX_PATIENCE.min(self.patience + 1);
+        }
+        if self.patience == 0 {
+            self.pre_votes.insert(id.clone());
+        }
+        self.asked_servers = BTreeSet::from([id.clone()]);
+    }
 }
 
 impl<C: Command> Raft<C> {
@@ -46,8 +72,7 @@ impl<C: Command> Raft<C> {
             Role::Candidate(candidate) => candidate,
             _ => Candidate::default(),
         };
-        candidate.pre_votes.insert(self.id.clone());
-        candidate.asked_servers = BTreeSet::from([self.id.clone()]);
+        candidate.retry(&self.id);
         self.role = Role::Candidate(candidate);
         let peers = self.peers.clone();
         self.request_pre_votes(&peers);
@@ -95,7 +120,8 @@ impl<C: Command> Raft<C> {
     }
 
     /// Withdraws from the pre-vote until the next election timeout if the rival has a more up-to-date log, or an equal
-    /// log and a lower ID. The timeout is not postponed, so a rival that cannot win delays only the current attempt.
+    /// log and a lower ID. The timeout is not postponed, so a rival that cannot win delays only the current attempt, and
+    /// on a slow network up to [`MAX_PATIENCE`] more.
     fn give_way_to_better_rival(
         &mut self,
         rival: &NodeId,
@@ -128,6 +154,7 @@ impl<C: Command> Raft<C> {
         let Role::Candidate(candidate) = &mut self.role else {
             return;
         };
+        candidate.has_reply = true;
         if granted {
             candidate.pre_votes.insert(from.clone());
             self.start_election_if_pre_vote_won();
@@ -162,9 +189,8 @@ impl<C: Command> Raft<C> {
         self.own_match_index = 0;
         self.incoming_snapshot = None;
         self.role = Role::Candidate(Candidate {
-            asked_servers: BTreeSet::new(),
-            pre_votes: BTreeSet::new(),
             votes: BTreeSet::from([id]),
+            ..Candidate::default()
         });
         self.reset_election_deadline();
         let last_log_index = self.log().last_index();
@@ -280,6 +306,9 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &self.role else {
             return;
         };
+        if self.now < leader.skips_quorum_checks_until {
+            return;
+        }
         let responsive_servers = leader
             .followers
             .iter()

@@ -28,6 +28,8 @@ pub(super) struct Leader {
     /// The leader keeps sending heartbeats while it waits for a disk write. This is the time of the last such
     /// heartbeat.
     pub(super) last_heartbeat_at: Duration,
+    /// A leader that has [resumed](super::Raft::resume) does not step down for lack of replies before this time.
+    pub(super) skips_quorum_checks_until: Duration,
 }
 
 /// A non-voting server that is catching up in order to become a voter. It catches up in rounds of its own, which are

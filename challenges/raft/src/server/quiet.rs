@@ -39,6 +39,8 @@ impl<C: Command> Raft<C> {
             self.last_leader_contact_at = Some(self.now);
         }
         if let Role::Leader(leader) = &mut self.role {
+            // The heartbeats have paused, so the next reply is a whole round trip away. Wait as long as a new leader does.
+            leader.skips_quorum_checks_until = self.now + self.config.election_timeout.end * 4;
             for follower in leader.followers.values_mut() {
                 follower.last_heard_at = follower.last_heard_at.max(self.now);
             }
