@@ -266,6 +266,7 @@ mod diagnostics;
 #[doc(hidden)]
 pub mod disk;
 mod error;
+mod exact_json;
 mod hash;
 mod host;
 mod inbox;
@@ -290,6 +291,8 @@ pub use diagnostics::{pending::LIST_TASKS, state_change};
 #[doc(inline)]
 pub use disk::Disks;
 pub use error::{Error, ErrorCode, Result};
+#[doc(hidden)]
+pub use exact_json::ExactJson;
 pub use hash::{stable_hash, stable_hash_with};
 #[doc(hidden)]
 pub use journal::DiskInfo;

@@ -1,7 +1,7 @@
 //! Challenge 1: a node that echoes each request.
 //!
 //! Read `simple.rs`, the simple solution, to which the steps in `programs/` lead. The hardened solution is in
-//! `hardened/`, and parses its requests faster. [`Strategy`] creates a node of any of them.
+//! `hardened/`, and parses its requests faster and exactly. [`Strategy`] creates a node of any of them.
 
 mod hardened;
 #[allow(unreachable_pub, reason = "a step is also the starter's library")]

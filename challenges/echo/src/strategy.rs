@@ -12,7 +12,7 @@ pub enum Strategy {
     ByHand,
     /// The simple solution, which uses the glomers runtime.
     Simple,
-    /// The same node, with a request type that the runtime parses faster.
+    /// The same node, but faster, and it returns numbers of any length unchanged.
     #[value(alias = "runtime")]
     Hardened,
 }

@@ -22,8 +22,6 @@
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves linearizable reads
 //!    ([`Replica::read`]).
 //!
-//! [`ExactJson`] lets a client's JSON value pass through the log unchanged, even if it contains very large integers.
-//!
 //! # A replicated counter
 //!
 //! In this example, each node runs a `Replica` in a background task. The node passes all client requests and peer
@@ -90,7 +88,6 @@
 
 mod admission;
 mod envelope;
-mod exact_json;
 mod log;
 mod message;
 mod persistent;
@@ -105,7 +102,6 @@ pub use self::admission::{
     Purpose, Report, StartMode, Status,
 };
 pub use self::envelope::Envelope;
-pub use self::exact_json::ExactJson;
 pub use self::log::Log;
 pub use self::message::{
     Appended, Command, Entry, Index, Packet, ReadId, Rpc, Snapshot, Term, Voters,

@@ -1,11 +1,11 @@
-//! The default solution. Echo has no fault to survive, so it differs from `simple.rs` only in speed.
+//! The default solution. Echo has no fault to survive, so it differs from `simple.rs` only in how it parses a request.
 //!
-//! [`Request`] has no serde tag. The `glomers` runtime then picks the variant itself, and serde does not copy the
-//! fields before it parses them. Other runtimes need the tag.
+//! It keeps the client's value as text, whereas a `Value` would round a number that is too long for 64 bits. That needs
+//! a [`Request`] without a serde tag. The `glomers` runtime then picks the variant itself, which is also faster, because
+//! serde does not copy the fields before it parses them. Other runtimes need the tag.
 
 use glomers::prelude::*;
-
-use crate::simple::Reply;
+use serde_json::value::RawValue;
 
 /// A request from a client.
 #[derive(Deserialize)]
@@ -14,7 +14,18 @@ pub enum Request {
     /// Asks the node to send a value back.
     Echo {
         /// Any JSON value.
-        echo: Value,
+        echo: Box<RawValue>,
+    },
+}
+
+/// A reply to a client.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    /// The reply to `echo`.
+    EchoOk {
+        /// The text that the client sent.
+        echo: Box<RawValue>,
     },
 }
 

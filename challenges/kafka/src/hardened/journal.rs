@@ -11,11 +11,11 @@
 //! A large message takes several entries, so that it never blocks a link. A node's requests are committed in order and
 //! exactly once, so its parts need no protocol of their own.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
+use glomers::ExactJson;
 use glomers::prelude::*;
 
 use crate::hardened::congestion;
@@ -33,7 +33,7 @@ const ENTRY_OVERHEAD_BYTES: usize = 24;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Payload {
     /// A message for the key's log, from `send`.
-    Msg(Value),
+    Msg(ExactJson),
     /// How far a consumer has processed the key's log, from `commit_offsets`.
     Consumed(u64),
     /// A piece of a large message's JSON text. Its entry has an empty key.
@@ -48,14 +48,14 @@ impl Payload {
     /// Returns the parts of a large message, and the payload that follows them. Any other payload has no parts.
     pub(crate) fn split(self) -> (Vec<Self>, Self) {
         let text = match &self {
-            Self::Msg(msg) => msg.to_string(),
-            _ => String::new(),
+            Self::Msg(msg) => msg.as_str(),
+            _ => "",
         };
         if text.len() <= MAX_PART_BYTES {
             return (Vec::new(), self);
         }
         let mut parts = Vec::new();
-        let mut rest = text.as_str();
+        let mut rest = text;
         while !rest.is_empty() {
             let (part, after) = (1..=MAX_PART_BYTES)
                 .rev()
@@ -71,7 +71,7 @@ impl Payload {
     /// Returns roughly how many bytes this payload and its key take in a batch.
     pub(super) fn size_with(&self, key: &str) -> usize {
         let payload_bytes = match self {
-            Self::Msg(msg) => msg.to_string().len(),
+            Self::Msg(msg) => msg.as_str().len(),
             Self::Part(text) => text.len(),
             Self::Consumed(_) | Self::Joined { .. } | Self::Barrier => size_of::<u64>(),
         };
@@ -279,11 +279,11 @@ impl Journal {
     }
 
     /// Returns the committed message of `key` at `offset`, if there is one.
-    pub(super) fn read(&self, key: &str, offset: u64) -> Option<Cow<'_, Value>> {
+    pub(super) fn read(&self, key: &str, offset: u64) -> Option<ExactJson> {
         let position = *self.logs.get(key)?.get(usize::try_from(offset).ok()?)?;
         Some(match &self.entries[position].payload {
-            Payload::Msg(msg) => Cow::Borrowed(msg),
-            Payload::Joined { part_count } => Cow::Owned(self.join_parts(position, *part_count)),
+            Payload::Msg(msg) => msg.clone(),
+            Payload::Joined { part_count } => self.join_parts(position, *part_count),
             Payload::Consumed(_) | Payload::Part(_) | Payload::Barrier => {
                 unreachable!("a log lists only messages")
             }
@@ -291,7 +291,7 @@ impl Journal {
     }
 
     /// Returns the large message whose last entry is at `position`.
-    fn join_parts(&self, position: usize, part_count: usize) -> Value {
+    fn join_parts(&self, position: usize, part_count: usize) -> ExactJson {
         let origin = self.entries[position].origin;
         let mut parts: Vec<&str> = self.entries[..position]
             .iter()
@@ -303,10 +303,7 @@ impl Journal {
             .take(part_count)
             .collect();
         parts.reverse();
-        parts
-            .concat()
-            .parse()
-            .expect("the parts are the JSON text of a message")
+        serde_json::from_str(&parts.concat()).expect("the parts are the JSON text of a message")
     }
 }
 
@@ -338,7 +335,7 @@ mod tests {
             .map(|entry| entry.offset)
             .collect();
         assert_eq!(offsets, [0, 0, 1]);
-        let message = |offset| journal.read("a", offset).map(Cow::into_owned);
+        let message = |offset| journal.read("a", offset);
         assert_eq!(message(0), Some(1.into()));
         assert_eq!(message(1), Some(3.into()));
         assert_eq!(message(2), None, "the last message is not committed");
@@ -349,7 +346,7 @@ mod tests {
     /// The parts of three origins alternate. The third origin crashes before it has sent its whole message.
     #[test]
     fn large_message_is_joined_from_the_parts_of_its_origin() {
-        let messages = ["€\"", "\\é", "x"].map(|text| Value::from(vec![text.repeat(20_000)]));
+        let messages = ["€\"", "\\é", "x"].map(|text| ExactJson::from(vec![text.repeat(20_000)]));
         let mut requests = Vec::new();
         for (node, msg) in messages.iter().enumerate() {
             let (parts, last) = Payload::Msg(msg.clone()).split();
@@ -367,8 +364,8 @@ mod tests {
         }
         journal.commit_up_to(usize::MAX);
         assert_eq!(journal.log_len("a"), 2);
-        assert_eq!(journal.read("a", 0).as_deref(), Some(&messages[1]));
-        assert_eq!(journal.read("a", 1).as_deref(), Some(&messages[0]));
+        assert_eq!(journal.read("a", 0).as_ref(), Some(&messages[1]));
+        assert_eq!(journal.read("a", 1).as_ref(), Some(&messages[0]));
     }
 
     #[test]

@@ -93,6 +93,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::pin;
 use std::rc::Rc;
 
+use glomers::ExactJson;
 use glomers::prelude::*;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -123,7 +124,7 @@ const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
 pub(crate) enum Request {
     Send {
         key: Rc<str>,
-        msg: Value,
+        msg: ExactJson,
     },
     Poll {
         offsets: BTreeMap<Rc<str>, u64>,
@@ -152,7 +153,7 @@ pub(crate) enum Reply {
         offset: u64,
     },
     PollOk {
-        msgs: BTreeMap<Rc<str>, Vec<(u64, Value)>>,
+        msgs: BTreeMap<Rc<str>, Vec<(u64, ExactJson)>>,
     },
     CommitOffsetsOk,
     ListCommittedOffsetsOk {
@@ -216,11 +217,7 @@ impl Kafka {
         Ok(node)
     }
 
-    async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
-        if !has_only_exact_numbers(&msg) {
-            let text = "integers of more than 64 bits cannot be stored exactly";
-            return Err(Error::malformed_request(text));
-        }
+    async fn send(&self, key: Rc<str>, msg: ExactJson, cx: &Context) -> Result<Reply> {
         let offsets = self.write(vec![(key, Payload::Msg(msg))], cx).await?;
         Ok(Reply::SendOk { offset: offsets[0] })
     }
@@ -514,19 +511,4 @@ async fn receive_all(receivers: Vec<oneshot::Receiver<u64>>) -> Result<Vec<u64>>
         offsets.push(offset);
     }
     Ok(offsets)
-}
-
-/// Returns whether all numbers in a message were parsed exactly. An integer that does not fit in 64 bits is parsed as a
-/// float, and may lose digits. Any float of magnitude 2⁶³ or more could have come from such an integer, so it counts as
-/// inexact.
-fn has_only_exact_numbers(msg: &Value) -> bool {
-    const MIN_INEXACT_MAGNITUDE: f64 = (1_u64 << 63) as f64;
-    match msg {
-        Value::Number(number) if number.is_f64() => number
-            .as_f64()
-            .is_some_and(|float| float.abs() < MIN_INEXACT_MAGNITUDE),
-        Value::Array(items) => items.iter().all(has_only_exact_numbers),
-        Value::Object(fields) => fields.values().all(has_only_exact_numbers),
-        _ => true,
-    }
 }

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use kafka::{Settings, Strategy};
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
-use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
+use test_support::claims::odd_requests::digits;
+use test_support::claims::{
+    Challenge, Limits, Step, WriteAndRead, crashes, large_clusters, slow_network,
+};
 use test_support::recovery::Bounds;
 
 pub(crate) fn challenge() -> Challenge {
@@ -64,4 +68,20 @@ fn request_that_is_always_refused_fails_the_run_however_rare_it_is() {
         .run(|_, body| (body["type"] == "list_committed_offsets_ok").then_some(Damage::Refuse));
     // The history has too few listings for its own audit, so the recovery check must ask.
     assert!(run.ending().is_stuck());
+}
+
+/// A forwarded send takes two round trips, which at 1,500 ms per hop is longer than a client waits. The workload's
+/// `crash` replaces a client, and always has an unknown outcome.
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves_all_but(&challenge(), &[ms(600), ms(900)], &["crash"]);
+}
+
+#[test]
+fn numbers_keep_their_digits_on_every_node_and_disk() {
+    digits::assert_kept(
+        &challenge(),
+        |key, value| format!(r#"{{"type":"send","key":"{key}","msg":{value}}}"#),
+        |key| format!(r#"{{"type":"poll","offsets":{{"{key}":0}}}}"#),
+    );
 }

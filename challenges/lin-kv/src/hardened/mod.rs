@@ -9,8 +9,9 @@ mod registers;
 
 use std::time::Duration;
 
+use glomers::ExactJson;
 use glomers::prelude::*;
-use raft::{ExactJson, Message, Options, Replica};
+use raft::{Message, Options, Replica};
 
 use crate::hardened::registers::{Change, Registers};
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use glomers::ExactJson;
 use glomers::prelude::*;
-use raft::{ExactJson, StateMachine};
+use raft::StateMachine;
 
-/// The state machine, with one register per key. Keys are stored as JSON text, so that `1` and `"1"` differ.
+/// The state machine, with one register per key. Keys are stored as canonical JSON text, so that `1` and `"1"` differ.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Registers(BTreeMap<String, ExactJson>);
 
@@ -44,10 +45,10 @@ impl StateMachine for Registers {
     fn apply(&mut self, change: &Change) -> Result<(), Refusal> {
         match change {
             Change::Write { key, value } => {
-                self.0.insert(key.to_string(), value.clone());
+                self.0.insert(key.canonical(), value.clone());
             }
             Change::Cas { key, from, to } => {
-                let register = self.0.get_mut(key.as_str()).ok_or(Refusal::NoSuchKey)?;
+                let register = self.0.get_mut(&key.canonical()).ok_or(Refusal::NoSuchKey)?;
                 if register != from {
                     return Err(Refusal::Is(register.clone()));
                 }
@@ -68,7 +69,10 @@ impl StateMachine for Registers {
 impl Registers {
     /// Returns the value of a key.
     pub(super) fn read(&self, key: &ExactJson) -> Result<ExactJson, Refusal> {
-        self.0.get(key.as_str()).cloned().ok_or(Refusal::NoSuchKey)
+        self.0
+            .get(&key.canonical())
+            .cloned()
+            .ok_or(Refusal::NoSuchKey)
     }
 }
 

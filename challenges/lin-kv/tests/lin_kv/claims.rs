@@ -9,8 +9,9 @@ use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy, Watched};
 use raft::StartMode;
 use serde_json::json;
 use test_support::claims::maelstrom_options::is_acceptable;
+use test_support::claims::odd_requests::digits;
 use test_support::claims::{
-    Challenge, Limits, Options, Step, WriteAndRead, crashes, large_clusters,
+    Challenge, Limits, Options, Step, WriteAndRead, crashes, large_clusters, slow_network,
 };
 use test_support::recovery::Bounds;
 
@@ -98,4 +99,18 @@ fn mutant_that_replies_before_it_writes_is_caught() {
     crashes::assert_catches_reply_before_write(&challenge(), |cx| {
         Strategy::Hardened.node(cx, raft_options())
     });
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
+}
+
+#[test]
+fn numbers_keep_their_digits_on_every_node_and_disk() {
+    digits::assert_kept(
+        &challenge(),
+        |key, value| format!(r#"{{"type":"write","key":{key},"value":{value}}}"#),
+        |key| format!(r#"{{"type":"read","key":{key}}}"#),
+    );
 }

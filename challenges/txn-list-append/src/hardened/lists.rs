@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use glomers::{Error, Result};
-use raft::{ExactJson, StateMachine};
+use glomers::prelude::Value;
+use glomers::{Error, ExactJson, Result};
+use raft::StateMachine;
 use serde::{Deserialize, Serialize};
 
 /// How often a transaction may read one list. Each read returns the whole list, so without a limit, one log entry could
@@ -35,10 +36,10 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
 
 /// Returns error 12 (malformed request) if a transaction reads one list too often.
 pub(crate) fn check_reads(txn: &[MicroOp]) -> Result<()> {
-    let mut reads = BTreeMap::<&str, usize>::new();
+    let mut reads = BTreeMap::<String, usize>::new();
     for MicroOp(f, key, _) in txn {
         if *f == Function::R {
-            *reads.entry(key.as_str()).or_default() += 1;
+            *reads.entry(key.canonical()).or_default() += 1;
         }
     }
     if reads.values().any(|count| *count > MAX_READS_PER_KEY) {
@@ -48,7 +49,7 @@ pub(crate) fn check_reads(txn: &[MicroOp]) -> Result<()> {
     Ok(())
 }
 
-/// All lists, by key. Keys are stored as JSON text, so the number `1` and the string `"1"` are different keys.
+/// All lists, by key. Keys are stored as canonical JSON text, so the number `1` and the string `"1"` are different keys.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
@@ -62,8 +63,8 @@ impl Lists {
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self
             .0
-            .get(key.as_str())
-            .map_or_else(ExactJson::null, |list| ExactJson::array(list));
+            .get(&key.canonical())
+            .map_or_else(|| Value::Null.into(), |list| ExactJson::array(list));
         MicroOp(*f, key.clone(), list)
     }
 
@@ -72,7 +73,7 @@ impl Lists {
         match f {
             Function::R => self.read(op),
             Function::Append => {
-                let list = self.0.entry(key.to_string()).or_default();
+                let list = self.0.entry(key.canonical()).or_default();
                 list.push(element.clone());
                 op.clone()
             }

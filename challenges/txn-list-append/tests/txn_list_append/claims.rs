@@ -3,8 +3,11 @@
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use serde_json::json;
+use test_support::claims::odd_requests::digits;
 use test_support::claims::odd_requests::failure_after;
-use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
+use test_support::claims::{
+    Challenge, Limits, Step, WriteAndRead, crashes, large_clusters, slow_network,
+};
 use test_support::recovery::Bounds;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
@@ -70,4 +73,19 @@ fn mutant_that_replies_before_it_writes_is_caught() {
     crashes::assert_catches_reply_before_write(&challenge(), |cx| {
         Strategy::Hardened.node(cx, raft::Options::with_request_timeout(REQUEST_TIMEOUT))
     });
+}
+
+/// A transaction can take two round trips, which at 1,500 ms per hop is longer than a client waits.
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &[ms(600), ms(900)]);
+}
+
+#[test]
+fn numbers_keep_their_digits_on_every_node_and_disk() {
+    digits::assert_kept(
+        &challenge(),
+        |key, value| format!(r#"{{"type":"txn","txn":[["append",{key},{value}]]}}"#),
+        |key| format!(r#"{{"type":"txn","txn":[["r",{key},null]]}}"#),
+    );
 }

@@ -4,7 +4,7 @@ use eddy_harness::run::warning::WarningKind;
 use eddy_harness::workload;
 use serde_json::Value;
 use test_support::claims::broken_replies::{Cluster, Damage};
-use test_support::claims::{Challenge, Step};
+use test_support::claims::{Challenge, Step, slow_network};
 use unique_ids::Strategy;
 
 fn challenge() -> Challenge {
@@ -43,4 +43,9 @@ fn one_broken_reply_neither_fails_a_run_nor_hides_another_bug() {
     let results = counters.run(break_one).0.explained_results();
     assert!(results.explanation().unwrap().starts_with("Protocol error"));
     assert_eq!(results.diagnosis().unwrap().anomaly, "duplicate-id");
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
 }

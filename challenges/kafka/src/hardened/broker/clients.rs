@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use glomers::prelude::*;
+use glomers::ExactJson;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -62,8 +62,8 @@ impl Broker {
     pub(crate) fn poll(
         &self,
         start_offsets: &BTreeMap<Rc<str>, u64>,
-    ) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
-        let mut logs: BTreeMap<Rc<str>, Vec<(u64, Value)>> = BTreeMap::new();
+    ) -> BTreeMap<Rc<str>, Vec<(u64, ExactJson)>> {
+        let mut logs: BTreeMap<Rc<str>, Vec<(u64, ExactJson)>> = BTreeMap::new();
         let mut turns: VecDeque<_> = start_offsets
             .iter()
             .map(|(key, start)| (key, *start))
@@ -73,12 +73,12 @@ impl Broker {
             let Some(msg) = self.shards[self.shard_of(key)].journal.read(key, offset) else {
                 continue;
             };
-            bytes += msg.to_string().len();
+            bytes += msg.as_str().len();
             if bytes > MAX_POLL_BYTES && !logs.is_empty() {
                 break;
             }
             let log = logs.entry(key.clone()).or_default();
-            log.push((offset, msg.into_owned()));
+            log.push((offset, msg));
             if log.len() < MAX_POLL_MESSAGES {
                 turns.push_back((key, offset + 1));
             }
