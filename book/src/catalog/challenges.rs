@@ -68,7 +68,7 @@ pub fn all() -> Vec<Challenge> {
             "g-counter",
             workload::GCounter,
             steps_from_enum(THREE_NODES, |step: g_counter::Strategy, cx| {
-                Ok(step.node(cx, g_counter::Options::default()))
+                step.node(cx, g_counter::Options::default())
             }),
         ),
         challenge(

@@ -6,6 +6,7 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
+use challenge_cli::DataDir;
 use clap::{Parser, ValueEnum};
 use g_counter::{Ack, Options, Strategy};
 
@@ -19,16 +20,18 @@ struct Arguments {
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,
     /// The age in milliseconds at which the other nodes' counts are read again. Used by --strategy hardened. [default: 1300, or
-    /// 3000 with --ack local]
+    /// 600 with --ack local]
     #[arg(long, value_name = "MS")]
     period: Option<u64>,
+    #[command(flatten)]
+    data_dir: DataDir,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum AckArg {
     /// After seq-kv has stored the add.
     SeqKv,
-    /// Immediately. If the node is killed, it loses the adds that it has not yet written to seq-kv.
+    /// After the node's own disk has the add. That takes half the messages, and survives a crash but not a lost disk.
     Local,
 }
 
@@ -39,5 +42,8 @@ fn main() -> ExitCode {
         AckArg::Local => Ack::Local,
     };
     let period = arguments.period.map_or(ack.period(), Duration::from_millis);
-    glomers::run(move |cx| arguments.strategy.node(cx, Options { ack, period }))
+    glomers::run(move |cx| {
+        arguments.data_dir.apply(cx);
+        arguments.strategy.node(cx, Options { ack, period })
+    })
 }

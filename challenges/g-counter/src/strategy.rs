@@ -1,7 +1,7 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
 
 use crate::programs::{
     step1_one_key, step2_compare_and_set, step3_change_first, step4_own_key, step5_memory,
@@ -33,8 +33,12 @@ pub enum Strategy {
 
 impl Strategy {
     /// Creates a node that follows this strategy. Only the hardened solution uses `options`.
-    pub fn node(self, cx: &Context, options: Options) -> AnyNode {
-        match self {
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`GCounter::new`].
+    pub fn node(self, cx: &Context, options: Options) -> Result<AnyNode> {
+        Ok(match self {
             Self::OneKey => AnyNode::new(step1_one_key::MyNode::new(cx)),
             Self::CompareAndSet => AnyNode::new(step2_compare_and_set::MyNode::new(cx)),
             Self::ChangeFirst => AnyNode::new(step3_change_first::MyNode::new(cx)),
@@ -42,7 +46,7 @@ impl Strategy {
             Self::Memory => AnyNode::new(step5_memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
             Self::Push => AnyNode::new(variant_push::MyNode::new(cx)),
-            Self::Hardened => AnyNode::new(GCounter::new(options)),
-        }
+            Self::Hardened => AnyNode::new(GCounter::new(cx, options)?),
+        })
     }
 }

@@ -13,9 +13,14 @@
 //!   the reader's own last write. A refresh is therefore as old as the write before it. A busy node has just stored an
 //!   add, so only an idle node needs an extra write.
 //!
-//! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
+//! With [`Ack::Local`], a node acknowledges an add once its own journal has it (module `record`), and writes to seq-kv
+//! only once per period.
+//!
+//! Start with module `share`. In this file, `add` and `read` serve clients, and `run_writes` and `run_refreshes` talk to
+//! seq-kv.
 
 mod protocol;
+mod record;
 mod share;
 
 use std::collections::BTreeMap;
@@ -26,6 +31,7 @@ use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
 use crate::hardened::protocol::{Reply, Request};
+use crate::hardened::record::Record;
 use crate::hardened::share::Share;
 
 /// How long a request waits for seq-kv. It is just below the clients' timeout of 5 s, after which nobody would read the
@@ -37,7 +43,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_millis(4900);
 pub enum Ack {
     /// After seq-kv has stored the add. The write starts immediately, and an acknowledged add survives a crash.
     SeqKv,
-    /// Immediately. The node stores the add up to one period later, so a crash can lose acknowledged adds.
+    /// After the node's disk has the add, which seq-kv gets up to one period later. An acknowledged add survives a crash,
+    /// but until then not the loss of that disk.
     Local,
 }
 
@@ -48,7 +55,7 @@ impl Ack {
     pub fn period(self) -> Duration {
         match self {
             Ack::SeqKv => Duration::from_millis(1300),
-            Ack::Local => Duration::from_secs(3),
+            Ack::Local => Duration::from_millis(600),
         }
     }
 }
@@ -91,9 +98,9 @@ pub struct GCounter {
     /// The refresh period. Cached shares that are one period old are due for a refresh in the background. If the
     /// shares are two periods old, reads wait for a refresh.
     period: Duration,
-    /// The sum of all adds, stored or not, that this node has received since its process started.
+    /// The sum of all adds, stored or not, that this node has received beyond `recovered_total`.
     added_total: Cell<u128>,
-    /// The total that this node had stored before this process started.
+    /// The total of this node's share before this process started, in seq-kv or else in the journal.
     recovered_total: Cell<u128>,
     /// This node's share, as it is stored in seq-kv.
     own_share: Cell<Share>,
@@ -102,10 +109,10 @@ pub struct GCounter {
     /// The other nodes' shares, as of the last refresh.
     peer_shares: RefCell<BTreeMap<NodeId, Share>>,
     read_state: ReadState,
-    /// Wakes the background loop when there is a new add, or a read that needs a refresh now or later.
+    /// Wakes `run_writes` when there is a new add, or a read that needs a refresh now or later.
     work_signal: Notify,
     progress: Cell<Progress>,
-    /// Wakes the waiting requests when `progress` changes. `Notify` wakes them in FIFO order, which keeps simulations
+    /// Wakes `run_refreshes` and the waiting requests when `progress` changes. `Notify` wakes them in FIFO order, which keeps simulations
     /// deterministic. A `watch` channel would wake them in random order.
     progress_signal: Notify,
 }
@@ -114,7 +121,7 @@ pub struct GCounter {
 #[derive(Serialize)]
 struct DisplayState {
     value: u128,
-    /// The sum of the adds that are not stored yet. A crash would lose these adds.
+    /// The sum of the adds that seq-kv does not have yet.
     not_stored: u128,
     shares: BTreeMap<NodeId, u128>,
 }
@@ -139,23 +146,33 @@ struct Refresh {
     as_of: Option<Instant>,
 }
 
-/// The progress of the background loop.
+/// The progress of the background loops.
 #[derive(Clone, Copy, Default)]
 struct Progress {
     /// The part of `added_total` that is stored.
     stored_total: u128,
+    /// The latest refresh whose write is complete, and which may therefore read the other shares.
+    ready_refresh: Refresh,
     /// The most recently completed refresh.
     refresh: Refresh,
 }
 
 impl GCounter {
     /// Creates a node. The node loads its stored share from seq-kv when its background task starts.
-    pub fn new(Options { ack, period }: Options) -> Self {
-        Self {
+    ///
+    /// # Errors
+    ///
+    /// With [`Ack::Local`], returns an error if the journal cannot be opened.
+    pub fn new(cx: &Context, Options { ack, period }: Options) -> Result<Self> {
+        let record = match ack {
+            Ack::SeqKv => Record::default(),
+            Ack::Local => Record::recover(cx)?,
+        };
+        Ok(Self {
             ack,
             period,
-            added_total: Cell::new(0),
-            recovered_total: Cell::new(0),
+            added_total: Cell::new(record.early),
+            recovered_total: Cell::new(record.total),
             own_share: Cell::default(),
             last_write_at: Cell::new(Instant::now()),
             peer_shares: RefCell::default(),
@@ -163,20 +180,40 @@ impl GCounter {
             work_signal: Notify::new(),
             progress: Cell::default(),
             progress_signal: Notify::new(),
-        }
+        })
     }
 
-    async fn add(&self, delta: u64) {
+    async fn add(&self, delta: u64, cx: &Context) {
         if delta == 0 {
             return; // Nothing to store.
         }
         let added_total = self.added_total.get() + u128::from(delta);
         self.added_total.set(added_total);
         self.work_signal.notify_one();
-        if self.ack == Ack::SeqKv {
-            self.wait_for(|progress| progress.stored_total >= added_total)
-                .await;
+        match self.ack {
+            Ack::SeqKv => {
+                self.wait_for(|progress| progress.stored_total >= added_total)
+                    .await;
+            }
+            Ack::Local => self.record().store(cx),
         }
+    }
+
+    /// Returns the sum of all adds that this node has received, stored or not.
+    fn own_total(&self) -> u128 {
+        self.recovered_total.get() + self.added_total.get()
+    }
+
+    fn record(&self) -> Record {
+        // No stored share has version 0.
+        let is_share_known = self.own_share.get().version > 0;
+        let early = if is_share_known {
+            0
+        } else {
+            self.added_total.get()
+        };
+        let total = self.own_total() - early;
+        Record { total, early }
     }
 
     async fn read(&self) -> u128 {
@@ -186,18 +223,25 @@ impl GCounter {
             self.read_state.has_recent_read.set(true);
             self.work_signal.notify_one();
         }
-        let completed_refresh = self.progress.get().refresh;
-        if self.refresh_age(completed_refresh) >= 2 * self.period {
-            let required_number = if self.refresh_age(latest_refresh) < 2 * self.period {
-                latest_refresh.number // A recent enough refresh is in flight.
-            } else {
-                self.read_state.has_waiting_read.set(true);
-                latest_refresh.number + 1
-            };
+        let is_latest_too_old = self.refresh_age(latest_refresh) >= self.max_refresh_age();
+        if is_latest_too_old {
+            self.read_state.has_waiting_read.set(true);
+        }
+        if is_latest_too_old || self.refresh_age(self.progress.get().refresh) >= 2 * self.period {
+            let required_number = latest_refresh.number + u64::from(is_latest_too_old);
             self.wait_for(|progress| progress.refresh.number >= required_number)
                 .await;
         }
         self.sum()
+    }
+
+    /// Returns the age at which a refresh can no longer serve a new read.
+    fn max_refresh_age(&self) -> Duration {
+        match self.ack {
+            Ack::SeqKv => 2 * self.period,
+            // An add has spent up to one period at its own node, so a read accepts no refresh that is overdue.
+            Ack::Local => self.period,
+        }
     }
 
     /// Returns the age of the shares that a refresh reads, or `Duration::MAX` if there has been no refresh yet.
@@ -209,7 +253,7 @@ impl GCounter {
         let own_total = match self.ack {
             // Count only stored adds, because a crash could lose the rest.
             Ack::SeqKv => self.own_share.get().total,
-            Ack::Local => self.recovered_total.get() + self.added_total.get(),
+            Ack::Local => self.own_total(),
         };
         let peer_shares = self.peer_shares.borrow();
         own_total + peer_shares.values().map(|share| share.total).sum::<u128>()
@@ -227,7 +271,7 @@ impl GCounter {
             );
             DisplayState {
                 value: self.sum(),
-                not_stored: self.added_total.get() - self.progress.get().stored_total,
+                not_stored: self.own_total() - self.own_share.get().total,
                 shares,
             }
         });
@@ -252,7 +296,7 @@ impl GCounter {
 
     /// Returns when the waiting adds must be stored, or `None` if there are none.
     fn store_deadline(&self) -> Option<Instant> {
-        let has_unstored_adds = self.added_total.get() > self.progress.get().stored_total;
+        let has_unstored_adds = self.own_total() > self.own_share.get().total;
         has_unstored_adds.then(|| match self.ack {
             Ack::SeqKv => self.last_write_at.get(),
             Ack::Local => self.last_write_at.get() + self.period,
@@ -281,8 +325,54 @@ impl GCounter {
         }
     }
 
-    /// Stores the waiting adds and then refreshes the cached shares, each if it is due.
-    async fn sync_with_store(&self, cx: &Context) {
+    /// Loads this node's share, and fences off any late writes from its previous process.
+    async fn take_over_share(&self, cx: &Context) {
+        self.last_write_at.set(Instant::now());
+        let own_share = share::take_over(cx).await;
+        self.recovered_total
+            .update(|total| total.max(own_share.total));
+        self.own_share.set(own_share);
+        if self.ack == Ack::Local {
+            self.record().store(cx);
+            // Adds from before a crash have waited long enough, and the next crash may come within a period.
+            if self.store_deadline().is_some() {
+                self.last_write_at.set(Instant::now());
+                self.store_own_share(cx).await;
+            }
+        }
+    }
+
+    /// Makes all writes to seq-kv, one at a time.
+    async fn run_writes(&self, cx: &Context) {
+        loop {
+            // A read that has waited for the last write cannot afford another, if the network is slow.
+            if self.read_state.has_waiting_read.get()
+                && self.last_write_at.get().elapsed() < self.max_refresh_age()
+            {
+                let refresh = self.begin_refresh();
+                self.update_progress(|progress| progress.ready_refresh = refresh);
+            }
+            self.wait_for_work().await;
+            self.write_if_due(cx).await;
+            self.show(cx);
+        }
+    }
+
+    /// Reads the other shares after the write of each refresh. The next write goes ahead meanwhile, because on a slow
+    /// network, its adds cannot afford another round trip.
+    async fn run_refreshes(&self, cx: &Context) {
+        loop {
+            self.wait_for(|progress| progress.ready_refresh.number > progress.refresh.number)
+                .await;
+            let refresh = self.progress.get().ready_refresh;
+            self.refresh_peer_shares(cx).await;
+            self.update_progress(|progress| progress.refresh = refresh);
+            self.show(cx);
+        }
+    }
+
+    /// Stores the waiting adds and begins a refresh, each if it is due.
+    async fn write_if_due(&self, cx: &Context) {
         let now = Instant::now();
         let is_due = |deadline: Option<Instant>| deadline.is_some_and(|at| at <= Instant::now());
         let is_refresh_due = is_due(self.refresh_deadline());
@@ -297,8 +387,7 @@ impl GCounter {
             self.store_own_share(cx).await;
         }
         if let Some(refresh) = refresh {
-            self.refresh_peer_shares(cx).await;
-            self.update_progress(|progress| progress.refresh = refresh);
+            self.update_progress(|progress| progress.ready_refresh = refresh);
         }
     }
 
@@ -318,7 +407,7 @@ impl GCounter {
     async fn store_own_share(&self, cx: &Context) {
         let added_total = self.added_total.get();
         let old_share = self.own_share.get();
-        let new_share = old_share.next_version(self.recovered_total.get() + added_total);
+        let new_share = old_share.next_version(self.own_total());
         share::replace(old_share, new_share, cx).await;
         self.own_share.set(new_share);
         self.update_progress(|progress| progress.stored_total = added_total);
@@ -347,7 +436,7 @@ impl Node for GCounter {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { delta } => {
-                let outcome = timeout(REQUEST_TIMEOUT, self.add(delta)).await;
+                let outcome = timeout(REQUEST_TIMEOUT, self.add(delta, cx)).await;
                 self.show(cx);
                 outcome.map(|()| Reply::AddOk {}).map_err(|_| {
                     Error::timeout("seq-kv is not answering; the add may still be stored")
@@ -363,15 +452,7 @@ impl Node for GCounter {
 
     async fn background(&self, cx: &Context) {
         cx.wait_for_cluster().await;
-        // This node may have restarted. Load its stored share, and fence off any late writes from its previous process.
-        self.last_write_at.set(Instant::now());
-        let own_share = share::take_over(cx).await;
-        self.recovered_total.set(own_share.total);
-        self.own_share.set(own_share);
-        loop {
-            self.wait_for_work().await;
-            self.sync_with_store(cx).await;
-            self.show(cx);
-        }
+        self.take_over_share(cx).await;
+        tokio::join!(biased; self.run_writes(cx), self.run_refreshes(cx));
     }
 }

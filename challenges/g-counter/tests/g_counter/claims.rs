@@ -4,10 +4,12 @@ use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use g_counter::{Options, Strategy};
 use serde_json::json;
-use test_support::claims::{Challenge, Limits, Step, WriteAndRead, crashes, large_clusters};
+use test_support::claims::{
+    Challenge, Limits, Step, WriteAndRead, crashes, large_clusters, slow_network,
+};
 use test_support::recovery::Bounds;
 
-fn challenge() -> Challenge {
+pub(crate) fn challenge() -> Challenge {
     let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Options::default()));
     Challenge {
         // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 1.5 s must fit into the 10 s
@@ -47,4 +49,10 @@ fn push_strategy_survives_the_crash_of_all_five_nodes() {
 #[ignore = "simulates large clusters"]
 fn large_clusters_recover_within_their_bounds_on_demand() {
     large_clusters::assert_bounds(&challenge(), &Bounds::ALWAYS_AVAILABLE);
+}
+
+/// A request can take two round trips, which at 1,500 ms per hop is longer than a client waits.
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &[ms(600), ms(900)]);
 }

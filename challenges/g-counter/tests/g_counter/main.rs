@@ -2,12 +2,14 @@
 //!
 //! Each node sums the `add` requests that it receives, and stores that total in Maelstrom's seq-kv service. It also
 //! caches the other nodes' totals. The *period* is the age at which that cache is refreshed. With `Ack::SeqKv`, a
-//! node acknowledges an add after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
+//! node acknowledges an add after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add once its
+//! journal has it.
 
 mod adversary;
 mod claims;
 mod every_order;
 mod foreign_value;
+mod local_ack;
 mod push;
 mod reads;
 mod recovery;
@@ -26,20 +28,21 @@ use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
 use g_counter::{Ack, GCounter, Options};
-use glomers::Context;
+use glomers::{Context, Result};
 use reads::{assert_reads_are_fresh, backward_read_fraction, slowest_read};
 use test_support::search::{Bound, search};
 
-fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
-    move |_| GCounter::new(Options::for_ack(ack))
+fn counter(ack: Ack) -> impl Fn(&Context) -> Result<GCounter> + Clone {
+    move |cx| GCounter::new(cx, Options::for_ack(ack))
 }
 
 /// Creates a node that does not cache totals, so every read fetches them from seq-kv.
-fn uncached_counter(_: &Context) -> GCounter {
-    GCounter::new(Options {
+fn uncached_counter(cx: &Context) -> Result<GCounter> {
+    let options = Options {
         period: Duration::ZERO,
         ..Options::default()
-    })
+    };
+    GCounter::new(cx, options)
 }
 
 /// Returns the client load that Fly.io's challenge 4 (the grow-only counter) specifies.
@@ -106,24 +109,6 @@ fn steady_reads_never_wait_and_lag_by_a_period_and_a_refresh() {
     });
 }
 
-/// This is the scenario of Fly.io's challenge 4, but with `Ack::Local`. Nodes acknowledge adds without waiting for
-/// seq-kv, so they can write to seq-kv less often.
-#[test]
-fn local_ack_mode_needs_few_messages() {
-    for_each_seed(|seed| {
-        let run = Simulation::new(seed)
-            .nodes(3, counter(Ack::Local))
-            .nemesis(Partition::any().every(secs(10)))
-            .run(load());
-        print_metrics(&run);
-        run.assert_valid();
-        assert_eq!(run.ok_fraction(), 1.0);
-        assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
-        // An add takes up to one period to reach seq-kv, and up to two more periods to reach all nodes.
-        assert_reads_are_fresh(&run, 3 * Ack::Local.period());
-    });
-}
-
 #[test]
 fn reads_are_fresh_at_any_start_latency_and_load() {
     search(6, 100.0, &[Ack::SeqKv, Ack::Local], |trial, &ack| {
@@ -138,9 +123,9 @@ fn reads_are_fresh_at_any_start_latency_and_load() {
     });
 }
 
-/// The slowest add waits for the write before it, for the refresh after that write, and for its own write.
+/// The slowest add waits for the write before it, and for its own write.
 #[test]
-fn add_takes_up_to_three_round_trips() {
+fn add_takes_up_to_two_round_trips() {
     let round_trip = ms(200);
     let run = Simulation::new(Seed(1))
         .nodes(3, counter(Ack::SeqKv))
@@ -148,8 +133,8 @@ fn add_takes_up_to_three_round_trips() {
         .run(load());
     run.assert_valid();
     let slowest = run.latency_of("add", 1.0);
-    assert!(slowest > 2 * round_trip, "{slowest:?}");
-    assert!(slowest <= 3 * round_trip, "{slowest:?}");
+    assert!(slowest > round_trip, "{slowest:?}");
+    assert!(slowest <= 2 * round_trip, "{slowest:?}");
 }
 
 #[test]
@@ -191,19 +176,6 @@ fn late_writes_from_a_killed_process_are_rejected() {
         );
         assert!(run.kills() > 10);
     });
-}
-
-#[test]
-fn local_ack_mode_loses_unstored_adds_on_kill() {
-    let loses_adds = |seed| {
-        let run = Simulation::new(Seed(seed))
-            .nodes(3, counter(Ack::Local))
-            .nemesis(Kill::one().every(secs(2)))
-            .run(load());
-        assert!(run.kills() > 0);
-        run.verdict() == Verdict::Invalid
-    };
-    assert!((0..5).any(loses_adds));
 }
 
 /// With a period of zero, reads bypass the cache. Every read then includes all previously acknowledged adds, and never

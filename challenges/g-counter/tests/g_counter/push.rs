@@ -7,7 +7,7 @@ use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use g_counter::{Options, Strategy};
-use glomers::{AnyNode, Context, TestNode};
+use glomers::{AnyNode, Context, Result, TestNode};
 use serde_json::{Value, json};
 
 use crate::load;
@@ -26,7 +26,7 @@ const BAD_LINKS: &str = r#"
     {"at": 0, "do": "delay", "share": 0.3, "up_to_ms": 400}
 "#;
 
-fn node(cx: &Context) -> AnyNode {
+fn node(cx: &Context) -> Result<AnyNode> {
     Strategy::Push.node(cx, Options::default())
 }
 

@@ -1,18 +1,17 @@
 //! Tests recovery from outages. `challenges/README.md` documents the time bounds.
 
-use eddy_harness::net::Latency;
-use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
 use g_counter::{GCounter, Options};
-use glomers::{Context, TestNode};
+use glomers::{Context, Result, TestNode};
 use serde_json::json;
 
 use test_support::recovery::{Bounds, assert_recovers};
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
 /// other nodes' counts at the default interval.
-fn node(_: &Context) -> GCounter {
-    GCounter::new(Options::default())
+fn node(cx: &Context) -> Result<GCounter> {
+    GCounter::new(cx, Options::default())
 }
 
 #[test]
@@ -21,24 +20,6 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[3], cluster, |_| {
         Load::of(workload::GCounter)
     });
-}
-
-/// A round trip takes 1.2 s, which is longer than the default timeout of 1 s for a call to seq-kv. The test counts
-/// `cas_ok` replies, because each such reply shows that seq-kv has stored a write.
-#[test]
-fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
-    let run = Simulation::new(1)
-        .nodes(2, node)
-        .latency(Latency::constant(ms(600)))
-        .record_all_messages()
-        .run(Load::of(workload::GCounter).rate(1.0).time_limit(secs(40)));
-    run.assert_safe();
-    let cas_replies = run
-        .journal()
-        .events()
-        .iter()
-        .filter(|event| format!("{event:?}").contains("cas_ok"));
-    assert!(cas_replies.count() > 12);
 }
 
 #[test]

@@ -6,13 +6,13 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use g_counter::{Options, Strategy};
-use glomers::{AnyNode, Context};
+use glomers::{AnyNode, Context, Result};
 use serde_json::json;
 
 use crate::load;
 use crate::reads::assert_reads_are_fresh;
 
-fn node(cx: &Context) -> AnyNode {
+fn node(cx: &Context) -> Result<AnyNode> {
     Strategy::Simple.node(cx, Options::default())
 }
 

@@ -14,7 +14,7 @@ pub(crate) fn swarm() -> Swarm {
 pub(crate) fn run(config: &Configuration) -> Run {
     // With `Ack::SeqKv`, a node acknowledges an add only after seq-kv has stored it. `period` returns the default
     // interval at which a node rereads the other nodes' totals from seq-kv.
-    let counter = |_: &Context| GCounter::new(Options::default());
+    let counter = |cx: &Context| GCounter::new(cx, Options::default());
     let simulation = config.simulation().nodes(config.nodes, counter);
     simulation.run(config.load())
 }
