@@ -1,10 +1,13 @@
 //! Routes requests to the leader of a shard, and handles requests on that leader.
 
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::task::Poll;
 use std::time::Duration;
 
 use glomers::prelude::*;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use crate::hardened::message::OrderStatus;
 use crate::hardened::node::{ShopNode, unexpected_reply_error};
@@ -12,7 +15,7 @@ use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};
 
 /// How long a node waits for a reply before it retries. The timeout should exceed most response times. But the longer
-/// it is, the more time a node wastes waiting for a dead leader.
+/// it is, the more time a node wastes waiting for a dead leader. A reply that comes later still counts.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// The delay before a retry if no leader is known.
@@ -87,9 +90,19 @@ impl<R: Replicas> ShopNode<R> {
     ) -> Result<ShardReply> {
         let mut are_all_errors_definite = true;
         let mut should_retry_immediately = false;
+        let mut open_attempts = Vec::new();
+        let request = &request;
         for attempt in 0.. {
             let node = self.presumed_leader(cx, shard, attempt);
-            let leader = match self.call_once(cx, &node, shard, &request, deadline).await {
+            let dest = node.clone();
+            open_attempts.push(Box::pin(async move {
+                let outcome = self.call_once(cx, &dest, shard, request, deadline).await;
+                (dest, outcome)
+            }));
+            let (node, outcome) = timeout(ATTEMPT_TIMEOUT, take_finished(&mut open_attempts))
+                .await
+                .unwrap_or_else(|_| (node, Err(Error::timeout("no attempt has finished"))));
+            let leader = match outcome {
                 Ok(ShardReply::NotLeader(leader)) => leader.map(NodeId::from),
                 Ok(reply) => {
                     self.set_cached_leader(shard, Some(node));
@@ -139,13 +152,11 @@ impl<R: Replicas> ShopNode<R> {
         request: &ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply> {
-        let attempt_deadline = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
         if **node == *cx.id() {
-            return Box::pin(self.handle_as_leader(cx, shard, request.clone(), attempt_deadline))
-                .await;
+            return Box::pin(self.handle_as_leader(cx, shard, request.clone(), deadline)).await;
         }
         self.pending_requests()
-            .call(node, shard, request.clone(), attempt_deadline)
+            .call(node, shard, request.clone(), deadline)
             .await
     }
 
@@ -260,6 +271,20 @@ impl<R: Replicas> ShopNode<R> {
         }
         Ok(())
     }
+}
+
+/// Waits until one of the futures has finished, and removes it.
+async fn take_finished<F: Future>(futures: &mut Vec<Pin<Box<F>>>) -> F::Output {
+    poll_fn(|task| {
+        for position in 0..futures.len() {
+            if let Poll::Ready(output) = futures[position].as_mut().poll(task) {
+                futures.remove(position);
+                return Poll::Ready(output);
+            }
+        }
+        Poll::Pending
+    })
+    .await
 }
 
 /// Returns the status of an order, and the ID of the successful payment, if any.

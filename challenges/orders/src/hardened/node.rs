@@ -101,6 +101,12 @@ impl<R: Replicas> ShopNode<R> {
         Instant::now() + self.0.request_timeout
     }
 
+    /// Returns the deadline for the recovery of an order that begins now. A recovery always starts over with the first of
+    /// its three phases, so it gets a request's time for each. With less, it would never finish on a slow network.
+    pub(crate) fn recovery_deadline(&self) -> Instant {
+        Instant::now() + 3 * self.0.request_timeout
+    }
+
     /// Handles a request from a client, or a sales statistics update from another node.
     pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
         let deadline = self.request_deadline();

@@ -212,7 +212,7 @@ impl<R: Replicas> ShopNode<R> {
                 cx.spawn_with(async move |cx| {
                     // If this fails, the order stays open, and the next scan starts another recovery.
                     let _ = node
-                        .run_all_phases(&cx, &form, node.request_deadline())
+                        .run_all_phases(&cx, &form, node.recovery_deadline())
                         .await;
                     node.recovery().in_progress.borrow_mut().remove(&form.order);
                 });

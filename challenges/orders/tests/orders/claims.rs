@@ -8,7 +8,9 @@ use glomers::Disks;
 use orders::archive::MemoryFiles;
 use orders::{Options, Strategy};
 use serde_json::json;
-use test_support::claims::{Challenge, Limits, SYNC_TIME, Step, WriteAndRead, crashes};
+use test_support::claims::{
+    Challenge, Limits, SYNC_TIME, Step, WriteAndRead, crashes, slow_network,
+};
 
 fn challenge() -> Challenge {
     let steps = Step::all_with(|strategy: Strategy| {
@@ -60,4 +62,11 @@ fn mutant_that_replies_before_it_writes_is_caught() {
         let files = MemoryFiles::default().of(cx.id());
         Strategy::Hardened.node(cx, files, &Options::default())
     });
+}
+
+/// An order across shards takes four round trips, which is longer than a client waits. So can a request that has to
+/// finish such an order. The final reads must all succeed, or the run is not valid.
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves_all_but(&challenge(), &[ms(600)], &["order", "pay", "status"]);
 }
