@@ -19,8 +19,10 @@ const HALF_LIFE: Duration = Duration::from_secs(1);
 /// very short timeout would expire too often, because a process on a busy machine can be paused for a while.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The round-trip time that is assumed before the first measurement.
-const INITIAL_ROUND_TRIP: Duration = Duration::from_millis(100);
+/// The reply timeout before the first measurement of a round trip. With a shorter one, the workers on a slow network would
+/// be suspected before they can answer, and their jobs would run twice. A longer one delays the jobs of a worker that
+/// dies before its first reply.
+const INITIAL_REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A counter with exponential decay.
 #[derive(Debug, Default)]
@@ -109,8 +111,12 @@ impl Peer {
 
     /// Returns the timeout for a request to this peer.
     pub(super) fn reply_timeout(&self) -> Duration {
-        let mean = self.round_trip.mean.unwrap_or(INITIAL_ROUND_TRIP);
-        MIN_REPLY_TIMEOUT.max(mean + self.round_trip.deviation * 4)
+        let Some(mean) = self.round_trip.mean else {
+            return INITIAL_REPLY_TIMEOUT;
+        };
+        // A steady network has no deviation, so without the second term, every reply would arrive at its timeout.
+        let margin = (self.round_trip.deviation * 4).max(mean / 4);
+        MIN_REPLY_TIMEOUT.max(mean + margin)
     }
 
     /// Updates this view from the peer's load report. An outdated report counts only as evidence that the peer is

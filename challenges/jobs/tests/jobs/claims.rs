@@ -3,7 +3,7 @@
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use jobs::Strategy;
-use test_support::claims::{Challenge, Limits, QueueLoads, Step};
+use test_support::claims::{Challenge, Limits, QueueLoads, Step, slow_network};
 
 fn challenge() -> Challenge {
     let steps = Step::all(Strategy::node);
@@ -38,3 +38,8 @@ fn limits(nodes: usize) -> Limits {
 }
 
 test_support::claim_tests!(challenge(), [SendsPeerRequests, FailsOver]);
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
+}
