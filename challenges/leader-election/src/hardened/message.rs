@@ -35,9 +35,15 @@ pub(super) struct Packet {
 #[serde(rename_all = "snake_case")]
 pub(super) enum Message {
     /// Asks whether the receiver would vote for the sender in the packet's term. A pre-vote does not start that term.
-    PreVote,
+    PreVote {
+        /// The send time, in microseconds on the candidate's clock. The candidate measures the round trip with it.
+        sent_at_micros: u64,
+    },
     /// Replies to `PreVote`: the sender would vote for the receiver.
-    PreVoteGranted,
+    PreVoteGranted {
+        /// The send time of the pre-vote, echoed unchanged.
+        sent_at_micros: u64,
+    },
     /// Asks for the receiver's vote in the packet's term.
     Vote,
     /// Grants the vote. The sender has already persisted it.

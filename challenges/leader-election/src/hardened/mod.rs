@@ -66,6 +66,8 @@ pub struct Lease {
     /// that term in a crash.
     durable_term: Cell<Term>,
     state_changed: Notify,
+    /// Wakes the requests that wait for this node to be confirmed as the leader.
+    step_finished: Notify,
     clock: Clock,
 }
 
@@ -95,6 +97,7 @@ impl Node for Lease {
             Request::Leader => {
                 let (leader, term) = self
                     .leader()
+                    .await
                     .ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
                 Ok(Some(Reply::LeaderOk { leader, term }))
             }
@@ -150,15 +153,29 @@ impl Lease {
             wal: Cell::new(Some(wal)),
             durable_term: Cell::new(term),
             state_changed: Notify::new(),
+            step_finished: Notify::new(),
             clock,
         })
     }
 
     /// Returns the current leader and its term, or `None` if no leader is known. The caller must reply to the client
     /// immediately, because the lease could expire during any delay.
-    fn leader(&self) -> Option<(NodeId, Term)> {
-        let current_leader = self.elector.borrow().leader(self.clock.now());
-        current_leader.filter(|(_, term)| *term <= self.durable_term.get())
+    ///
+    /// Only a leader on a slow network waits, if it has no lease.
+    async fn leader(&self) -> Option<(NodeId, Term)> {
+        let asked_at = self.clock.now();
+        loop {
+            {
+                let elector = self.elector.borrow();
+                let leader = elector
+                    .leader(self.clock.now())
+                    .or_else(|| elector.confirmed_leader(asked_at));
+                if leader.is_some() || !elector.is_slow_leader() {
+                    return leader.filter(|(_, term)| *term <= self.durable_term.get());
+                }
+            }
+            self.step_finished.notified().await;
+        }
     }
 
     /// Handles a message from another node.
@@ -211,6 +228,7 @@ impl Lease {
                 return Ok(failure.to_owned());
             }
             self.report_state(cx);
+            self.step_finished.notify_waiters();
             let deadline = self.deadline();
             tokio::select! {
                 biased;

@@ -3,7 +3,7 @@
 use eddy_harness::simulation::ms;
 use eddy_harness::workload;
 use leader_election::{Clock, Strategy, Timing};
-use test_support::claims::{Challenge, Limits, Step, large_clusters};
+use test_support::claims::{Challenge, Limits, Step, large_clusters, slow_network};
 use test_support::recovery::Bounds;
 
 fn challenge() -> Challenge {
@@ -41,4 +41,9 @@ test_support::claim_tests!(
 #[ignore = "simulates large clusters"]
 fn large_clusters_recover_within_their_bounds_on_demand() {
     large_clusters::assert_bounds(&challenge(), &Bounds::LARGE_WITH_LEADER);
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
 }

@@ -5,6 +5,7 @@ use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
     Target,
 };
+use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 
 use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
@@ -83,6 +84,24 @@ fn paused_leader_does_not_cause_split_brain() {
 #[test]
 fn isolated_leader_steps_down_before_failover() {
     assert_leader_is_replaced(LeaderFault::Isolate, |run| run.net().dropped > 0);
+}
+
+/// A round trip takes longer than a lease, so each claim rests on a confirmation. The leader fails after the first
+/// election, and for long enough to be replaced.
+#[test]
+fn leader_on_a_slow_network_is_replaced_without_split_brain() {
+    for_seeds(SEEDS, |seed| {
+        for fault in [LeaderFault::Isolate, LeaderFault::Pause] {
+            let (simulation, claim) = cluster(seed, Strategy::Hardened, 5);
+            let run = simulation
+                .latency(Latency::constant(ms(600)))
+                .nemesis(LeaderNemesis::new(fault, &claim).between(secs(30), secs(60)))
+                .run(load(5).rate(20.0).time_limit(secs(70)));
+            run.assert_valid();
+            assert_eq!(analysis(&run).split_brain(), ms(0));
+            assert!(analysis(&run).tenures().len() > 1);
+        }
+    });
 }
 
 #[test]

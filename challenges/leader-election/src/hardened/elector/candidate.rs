@@ -78,7 +78,9 @@ impl Elector {
             supporters: BTreeSet::from([self.id.clone()]),
         });
         let message = match stage {
-            Stage::PreVote => Message::PreVote,
+            Stage::PreVote => Message::PreVote {
+                sent_at_micros: now.as_micros() as u64,
+            },
             Stage::Vote => Message::Vote,
         };
         let requests = self

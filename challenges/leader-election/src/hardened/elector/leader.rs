@@ -6,6 +6,9 @@
 //! A renewal carries its send time, and the voter's reply echoes that time. Suppose that a quorum has acknowledged
 //! renewals sent at time *t* or later. Each of those voters made its promise after *t*. The lease is therefore valid
 //! until *t* plus the lease duration, no matter how late the replies arrive.
+//!
+//! If a round trip takes longer than the lease, every lease has ended before the leader learns of it. The leader then
+//! keeps its role for as long as the replies keep coming, and confirms it for each client, as Raft does for a read.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,7 +67,23 @@ impl Elector {
     pub(super) fn resign_at(&self, leader: &Leader) -> Duration {
         // A new leader has no lease yet. It gets one lease duration to obtain its first lease.
         let initial_deadline = leader.elected_at + self.timing.lease;
-        self.lease_until(leader).max(initial_deadline)
+        self.lease_until(leader)
+            .max(initial_deadline)
+            .saturating_add(self.slack())
+    }
+
+    /// Returns whether this node leads on a slow network, where it may have to [confirm](Self::confirmed_leader) that.
+    pub(crate) fn is_slow_leader(&self) -> bool {
+        matches!(self.role, Role::Leader(_)) && !self.slack().is_zero()
+    }
+
+    /// Returns this node and its term if a quorum has acknowledged a renewal that was sent after `time`. No successor had
+    /// been elected at that time then, whether or not the lease is valid.
+    pub(crate) fn confirmed_leader(&self, time: Duration) -> Option<(NodeId, Term)> {
+        let Role::Leader(leader) = &self.role else {
+            return None;
+        };
+        (leader.acknowledged_since(self.quorum() - 1)? > time).then(|| (self.id.clone(), self.term))
     }
 
     /// Starts a new round of renewals. If a quorum has not acknowledged the current round yet, retries that round

@@ -38,6 +38,10 @@ use crate::hardened::message::{Message, Packet, Term};
 /// because a peer sends fewer than ten requests per lease period.
 const MAX_UNSENT_PER_NODE: usize = 64;
 
+/// The longest round trip that a node allows for. Its only measurement may be one that a pause has prolonged, so a higher
+/// limit could delay an election on a fast network by more.
+const MAX_SLACK: Duration = Duration::from_secs(4);
+
 /// The election state machine of one node. The node is a follower, a candidate or the leader.
 pub(super) struct Elector {
     id: NodeId,
@@ -64,6 +68,9 @@ pub(super) struct Elector {
     election_at: Duration,
     /// Whether the node has *deferred* to another candidate by postponing its own candidacy.
     has_postponed_candidacy: bool,
+    /// The shortest round trip of any pre-vote or renewal. A longer one may be due to a fault, which must not slow down
+    /// elections.
+    min_round_trip: Option<Duration>,
     output: Output,
 }
 
@@ -116,6 +123,7 @@ impl Elector {
             promise_until,
             election_at: now,
             has_postponed_candidacy: false,
+            min_round_trip: None,
             output: Output::default(),
         };
         elector.election_at = elector.staggered_election_deadline(promise_until);
@@ -175,8 +183,13 @@ impl Elector {
             return;
         }
         match message {
-            Message::PreVote => self.on_pre_vote_request(now, from, term),
-            Message::PreVoteGranted => self.on_pre_vote_granted(now, from, term),
+            Message::PreVote { sent_at_micros } => {
+                self.on_pre_vote_request(now, from, term, sent_at_micros)
+            }
+            Message::PreVoteGranted { sent_at_micros } => {
+                self.record_round_trip(now, Duration::from_micros(sent_at_micros));
+                self.on_pre_vote_granted(now, from, term);
+            }
             Message::Vote => self.on_vote_request(now, from, term),
             Message::VoteGranted => self.on_vote_granted(now, from, term),
             Message::Renew {
@@ -188,6 +201,7 @@ impl Elector {
                 }
             }
             Message::Renewed { sent_at_micros } => {
+                self.record_round_trip(now, Duration::from_micros(sent_at_micros));
                 self.on_renewal_ack(now, from, term, sent_at_micros)
             }
             Message::Refused if term > self.term => self.enter_term(now, term),
@@ -218,6 +232,21 @@ impl Elector {
         self.nodes.len() / 2 + 1
     }
 
+    fn record_round_trip(&mut self, now: Duration, sent_at: Duration) {
+        // The clock starts over at a restart, so a reply to the previous process may seem to come from the future.
+        if let Some(sample) = now.checked_sub(sent_at) {
+            self.min_round_trip = Some(self.min_round_trip.map_or(sample, |min| min.min(sample)));
+        }
+    }
+
+    /// Returns the time that is added to each wait for a reply: a round trip if the network is too slow for the election
+    /// timeout, and otherwise nothing. Leases and promises do not depend on it, so neither does safety.
+    fn slack(&self) -> Duration {
+        self.min_round_trip
+            .filter(|round_trip| *round_trip >= self.timing.election_timeout)
+            .map_or(Duration::ZERO, |round_trip| round_trip.min(MAX_SLACK))
+    }
+
     /// Changes the term and the vote, and adds them to the output so that they are written to disk.
     fn persist_term_and_vote(&mut self, term: Term, voted_for: Option<NodeId>) {
         if term > self.term {
@@ -246,7 +275,7 @@ impl Elector {
     /// Returns a randomized time for the next election. For example, a node uses this time after it defers to another
     /// candidate or loses an election.
     fn randomized_election_deadline(&mut self, now: Duration) -> Duration {
-        let min_timeout = self.timing.election_timeout;
+        let min_timeout = self.timing.election_timeout + self.slack();
         now.max(self.promise_until) + self.rng.random_range(min_timeout..min_timeout * 2)
     }
 

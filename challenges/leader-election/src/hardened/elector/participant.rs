@@ -54,9 +54,9 @@ impl Participant for Elector {
 
     fn purpose(packet: &Packet) -> Purpose {
         match packet.message {
-            Message::PreVote => Purpose::PreVote(LogEnd::default()),
+            Message::PreVote { .. } => Purpose::PreVote(LogEnd::default()),
             // A refusal may answer a pre-vote, so it does not show that there is a leader.
-            Message::PreVoteGranted | Message::Refused => Purpose::PreVoteReply,
+            Message::PreVoteGranted { .. } | Message::Refused => Purpose::PreVoteReply,
             Message::Vote => Purpose::Vote(packet.term, LogEnd::default()),
             Message::VoteGranted => Purpose::VoteReply(packet.term),
             Message::Renew { .. } | Message::Renewed { .. } => Purpose::Other,
@@ -64,7 +64,7 @@ impl Participant for Elector {
     }
 
     fn is_first_pre_vote(packet: &Packet) -> bool {
-        packet.term == 1 && packet.message == Message::PreVote
+        packet.term == 1 && matches!(packet.message, Message::PreVote { .. })
     }
 
     /// Returns a no-op message. `Admission` piggybacks its own data on the elector's messages. When the elector has

@@ -188,6 +188,22 @@ fn isolated_leader_resigns_and_is_replaced() {
     assert_eq!(electors[0].leader(now), None);
 }
 
+/// Each round trip takes 2 s.
+#[test]
+fn slow_leader_is_confirmed_only_by_a_renewal_after_the_request() {
+    let mut electors = [0, 1, 2].map(|position| elector(position, (0, None), ms(0)));
+    electors[0].tick(ms(1000));
+    deliver_all(&mut electors, ms(3000), None);
+    let leader = &mut electors[0];
+    assert_eq!(leader.leader(ms(5500)), None, "the lease has ended");
+    assert_eq!(leader.confirmed_leader(ms(5500)), None);
+
+    leader.tick(ms(5600));
+    deliver_all(&mut electors, ms(7600), None);
+    assert_eq!(electors[0].confirmed_leader(ms(5500)), Some((node(0), 1)));
+    assert_eq!(electors[0].confirmed_leader(ms(5600)), None);
+}
+
 #[test]
 fn messages_from_self_or_unknown_nodes_are_ignored() {
     let mut voter = elector(0, (0, None), ms(0));
@@ -220,9 +236,10 @@ fn ack_from_earlier_term_does_not_grant_lease() {
     let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));
     let now = restarted_node.deadline();
     restarted_node.tick(now);
-    restarted_node.step(now, &node(1), packet(2, Message::PreVoteGranted));
-    restarted_node.step(now, &node(1), packet(2, Message::VoteGranted));
     let sent_at_micros = now.as_micros() as u64;
+    let pre_vote = Message::PreVoteGranted { sent_at_micros };
+    restarted_node.step(now, &node(1), packet(2, pre_vote));
+    restarted_node.step(now, &node(1), packet(2, Message::VoteGranted));
     let ack = Message::Renewed { sent_at_micros };
     restarted_node.step(now, &node(1), packet(1, ack));
     assert_eq!(restarted_node.leader(now), None);

@@ -13,13 +13,19 @@ impl Elector {
     /// Returns whether the node must not vote, because its promise or its own lease has not expired.
     fn must_not_vote(&self, now: Duration) -> bool {
         match &self.role {
-            Role::Leader(leader) => now < self.lease_until(leader),
+            Role::Leader(leader) => now < self.lease_until(leader).saturating_add(self.slack()),
             _ => now < self.promise_until,
         }
     }
 
     /// Handles a pre-vote request, which asks whether this node would vote for the sender. The reply is not binding.
-    pub(super) fn on_pre_vote_request(&mut self, now: Duration, from: &NodeId, term: Term) {
+    pub(super) fn on_pre_vote_request(
+        &mut self,
+        now: Duration,
+        from: &NodeId,
+        term: Term,
+        sent_at_micros: u64,
+    ) {
         if term <= self.term {
             return self.send(from, Message::Refused);
         }
@@ -32,7 +38,7 @@ impl Elector {
         if term - 1 > self.term {
             self.enter_term(now, term - 1);
         }
-        let message = Message::PreVoteGranted;
+        let message = Message::PreVoteGranted { sent_at_micros };
         self.output
             .messages
             .push((from.clone(), Packet { term, message }));
