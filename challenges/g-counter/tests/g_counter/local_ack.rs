@@ -1,13 +1,17 @@
 //! Tests `--ack local`, with which a node acknowledges an add once its journal has it.
 
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use eddy_harness::nemesis::{Fault, Kill, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
 use g_counter::{Ack, Options, Strategy};
-use glomers::{AnyNode, Context, Result, TestNode};
+use glomers::{AnyNode, Context, Disks, Result, TestNode};
 use serde_json::{Value, json};
-use test_support::claims::crashes;
-use test_support::durability::without_disk;
+use test_support::claims::{Step, crashes};
+use test_support::durability::{read_files, without_disk};
 
 use crate::claims::challenge;
 use crate::reads::assert_reads_are_fresh;
@@ -46,23 +50,29 @@ fn rare_reads_are_as_fresh_as_frequent_ones() {
     });
 }
 
+/// The syncs are so slow that many kills interrupt one.
 #[test]
-fn acknowledged_adds_survive_kills() {
+fn acknowledged_adds_survive_kills_that_tear_a_write() {
+    let torn_count = AtomicU64::new(0);
     for_each_seed(|seed| {
+        let disks = Disks::new(ms(50));
         let run = Simulation::new(seed)
-            .nodes(3, counter(Ack::Local))
-            .latency(Latency::exponential(ms(100)))
-            .nemesis(Kill::one().every(ms(500)))
-            .run(load());
+            .nodes(3, disks.clone().give_to(make_node))
+            .latency(Latency::exponential(ms(20)))
+            .nemesis(Kill::one().every(ms(300)))
+            .run(load().concurrency(30));
         run.assert_valid();
-        assert!(run.kills() > 0);
+        torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
+    assert!(torn_count.into_inner() > 0, "no kill tore a write");
 }
 
 #[test]
 #[ignore = "slow"]
-fn crashes_of_all_five_nodes_that_tear_a_write_lose_nothing() {
-    crashes::assert_survives_torn_writes(&challenge(), make_node);
+fn acknowledged_adds_survive_the_crash_of_all_five_nodes() {
+    let mut challenge = challenge();
+    challenge.steps.push(Step::new("local", make_node));
+    crashes::assert_survives(&challenge.solution("local"), 5, 5);
 }
 
 #[test]
@@ -130,6 +140,25 @@ fn lost_disk_costs_only_the_adds_that_seq_kv_lacks() {
     add(&mut node, 2);
     node.restart();
     add(&mut node, 4);
+    serve(&mut node, &mut share);
+    assert_eq!(share["total"], 5);
+}
+
+/// The directory holds adds of 2 and 3, which seq-kv has never seen.
+#[test]
+fn directory_of_the_first_format_opens() {
+    let dir = tempfile::tempdir().unwrap();
+    let node_dir = dir.path().join("n0");
+    fs::create_dir(&node_dir).unwrap();
+    for (name, bytes) in read_files(Path::new("tests/data-0.4.0/n0")) {
+        fs::write(node_dir.join(name), bytes).unwrap();
+    }
+    let data_dir = dir.path().to_owned();
+    let mut node = TestNode::start(move |cx| {
+        cx.set_data_dir(&data_dir);
+        make_node(cx)
+    });
+    let mut share = Value::Null;
     serve(&mut node, &mut share);
     assert_eq!(share["total"], 5);
 }
