@@ -143,7 +143,7 @@ impl<C: Command> Raft<C> {
     ///
     /// This server may have been removed from the cluster without noticing. A peer that knows of the removal puts the
     /// new list of voters in `voters`. This server then asks those voters for pre-votes too. One of these requests can
-    /// reach the leader, which then [notifies](Self::notify_removed_server) this server of its removal.
+    /// reach the leader, which then [notifies](Self::notify_if_removed) this server of its removal.
     pub(super) fn handle_pre_vote_reply(
         &mut self,
         from: &NodeId,
