@@ -144,7 +144,9 @@ pub async fn measure_hub_latency(cx: &Context) -> Duration {
     let empty_batch = Request::Forward { values: Vec::new() };
     let attempt = async || {
         let sent_at = Instant::now();
-        cx.call::<Value>(&cx.nodes()[0], &empty_batch).await?;
+        // A plain `call` would accept a late reply to an earlier attempt.
+        cx.call_within::<Value>(Duration::from_secs(1), &cx.nodes()[0], &empty_batch)
+            .await?;
         Ok(sent_at.elapsed() / 2)
     };
     let latency = cx.retry(Backoff::default(), attempt).await;

@@ -4,7 +4,7 @@ use broadcast::{Pace, Strategy};
 use eddy_harness::workload;
 use serde_json::json;
 use test_support::claims::broken_replies::{Cluster, Damage};
-use test_support::claims::{Challenge, Step, WriteAndRead};
+use test_support::claims::{Challenge, Step, WriteAndRead, slow_network};
 
 pub(crate) fn challenge() -> Challenge {
     let steps = Step::all(|strategy: Strategy, cx| strategy.node(cx, Pace::BALANCED));
@@ -41,4 +41,9 @@ fn elements_of_the_wrong_type_come_before_the_lost_ones() {
         breach.explains_run && breach.headline.contains(r#""0""#),
         "{breach:?}"
     );
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
 }

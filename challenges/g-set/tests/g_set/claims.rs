@@ -3,7 +3,7 @@
 use eddy_harness::workload;
 use g_set::{ROUND, Strategy};
 use serde_json::json;
-use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
+use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters, slow_network};
 use test_support::recovery::Bounds;
 
 pub(crate) fn challenge() -> Challenge {
@@ -35,4 +35,9 @@ test_support::claim_tests!(
 #[ignore = "simulates large clusters"]
 fn large_clusters_recover_within_their_bounds_on_demand() {
     large_clusters::assert_bounds(&challenge(), &Bounds::ALWAYS_AVAILABLE);
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
 }

@@ -2,7 +2,7 @@
 
 use eddy_harness::workload;
 use serde_json::json;
-use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters};
+use test_support::claims::{Challenge, Step, WriteAndRead, large_clusters, slow_network};
 use test_support::recovery::Bounds;
 use txn_rw_register::{ROUND, Strategy};
 
@@ -37,4 +37,9 @@ test_support::claim_tests!(
 #[ignore = "simulates large clusters"]
 fn large_clusters_recover_within_their_bounds_on_demand() {
     large_clusters::assert_bounds(&challenge(), &Bounds::ALWAYS_AVAILABLE);
+}
+
+#[test]
+fn hardened_solution_serves_on_a_slow_network() {
+    slow_network::assert_serves(&challenge(), &slow_network::LATENCIES);
 }

@@ -19,6 +19,7 @@ mod load;
 mod mutants;
 mod official;
 mod options;
+mod overwrites;
 mod recovery;
 mod simple;
 mod steps;

@@ -151,7 +151,9 @@ pub fn assert_survives_torn_writes(
         torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
         run
     });
-    assert!(torn_count.into_inner() > 0, "no crash tore a write");
+    let torn_count = torn_count.into_inner();
+    eprintln!("{}: {torn_count} torn writes", challenge.name);
+    assert!(torn_count > 0, "no crash tore a write");
 }
 
 /// Asserts that the search catches a mutant of a solution that replies before it writes to its disk.
