@@ -19,7 +19,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::link::{Arrival, HUB, Kind, Links, Note, Round};
+use crate::link::{Announcement, Arrival, HUB, Kind, Links, Note};
 use crate::log::Item;
 use crate::pace::{FIRST_TIMEOUT, Time};
 
@@ -27,7 +27,8 @@ use crate::pace::{FIRST_TIMEOUT, Time};
 /// With less, a partition of 25 nodes can cost more than 4 msgs/op.
 const TURN: Duration = Duration::from_millis(450);
 
-/// The time between turns after a long outage without new values, which bounds the recovery from it.
+/// The time between turns after a long outage without new values. A leaf asks the hub in every second turn, so it
+/// returns within twice this time.
 const MAX_TURN: Duration = Duration::from_secs(10);
 
 /// The most leaves that one search asks, or that the hub calls for help. Without a limit, a failover of 1,000 nodes
@@ -38,6 +39,8 @@ const MAX_FAN_OUT: usize = 64;
 pub(crate) struct Watch {
     /// When the hub's next round should arrive at the latest, once the cluster is ready.
     round_due: Option<Time>,
+    /// When a batch of the hub has revealed that something is missing.
+    gap_since: Option<Time>,
     /// For each batch that the hub has not acknowledged, its end, and when it will have waited a full round.
     unacked: VecDeque<(u64, Time)>,
     stranded: Option<Stranded>,
@@ -47,6 +50,7 @@ impl Watch {
     pub(crate) fn new() -> Self {
         Self {
             round_due: None,
+            gap_since: None,
             unacked: VecDeque::new(),
             stranded: None,
         }
@@ -78,18 +82,22 @@ impl Watch {
         }
     }
 
-    /// Returns when the next round or the oldest acknowledgement will be overdue.
+    /// Returns when the next round, a missing batch or the oldest acknowledgement will be overdue.
     fn alarm_at<T: Item>(&mut self, links: &Links<T>) -> Time {
         let round_due = *self.round_due.get_or_insert(links.now() + FIRST_TIMEOUT);
-        let round_overdue_at = round_due + links.round_trips.tolerance();
-        self.unacked.front().map_or(round_overdue_at, |&(_, at)| {
-            round_overdue_at.min(at + links.round_trips.timeout())
+        // A missing batch may only have been overtaken, so it gets as much time as a round.
+        let batch_due = self
+            .gap_since
+            .map_or(round_due, |since| since.min(round_due));
+        let batch_overdue_at = batch_due + links.round_trips.tolerance();
+        self.unacked.front().map_or(batch_overdue_at, |&(_, at)| {
+            batch_overdue_at.min(at + links.round_trips.timeout())
         })
     }
 
     pub(crate) fn receive<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
         match &arrival.note {
-            Note::Hub(round) => self.receive_from_hub(arrival, round, links),
+            Note::Hub(announcement) => self.receive_from_hub(arrival, announcement, links),
             Note::Peer { .. } | Note::Leaf { .. } => self.receive_from_peer(arrival, links),
         }
     }
@@ -97,17 +105,14 @@ impl Watch {
     fn receive_from_hub<T: Item>(
         &mut self,
         arrival: &Arrival,
-        round: &Round,
+        announcement: &Announcement,
         links: &mut Links<T>,
     ) {
         let now = links.now();
-        self.round_due = if links.link(HUB).needs_repair() {
-            // A batch is missing, and has been due since the gap appeared. It may only have been overtaken.
-            Some(self.round_due.map_or(now, |due| due.min(now)))
-        } else {
-            Some(now + round.within.into())
-        };
-        let acked = links.link(HUB).acked;
+        self.round_due = Some(now + announcement.within.into());
+        let needs_repair = links.link(HUB).needs_repair();
+        self.gap_since = needs_repair.then(|| self.gap_since.unwrap_or(now));
+        let acked = links.link(HUB).ours.acked;
         self.unacked.retain(|&(end, _)| end > acked);
 
         if self.is_stranded() && !arrival.is_late {
@@ -121,10 +126,10 @@ impl Watch {
             }
         }
         // One ask moves one message of values each way.
-        if arrival.ends_ask && links.link(HUB).needs_repair() {
+        if arrival.ends_ask && needs_repair {
             ask(HUB, links);
         }
-        for &leaf in &round.unreached {
+        for &leaf in &announcement.unreached {
             if links.leaves().contains(&leaf) {
                 ask(leaf, links);
             }
@@ -132,18 +137,17 @@ impl Watch {
     }
 
     fn receive_from_peer<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
-        let now = links.now();
+        let soon = links.now() + 2 * links.round_trips.timeout();
+        let is_round_due_soon = self.round_due.is_none_or(|due| due <= soon);
         if let Some(stranded) = &mut self.stranded {
             stranded.receive(arrival, links);
-        } else if (arrival.has_new_values || arrival.leaves_gap)
-            && self.round_due > Some(now + 2 * links.round_trips.timeout())
-        {
-            // The peer has values that the hub has not brought us, and no round is due that would test the hub.
+        } else if (arrival.has_new_values || arrival.has_gap) && !is_round_due_soon {
+            // The peer has values that the hub has not brought us, and no round will test the hub.
             ask(HUB, links);
         }
         if arrival.kind == Kind::Ask {
             let is_served = !self.is_stranded() && links.link(HUB).asked_at.is_none();
-            links.answer(arrival, peer_note(is_served, links));
+            links.send_answer(arrival, peer_note(is_served, links));
         }
     }
 }
@@ -230,40 +234,40 @@ impl Stranded {
     }
 
     fn receive<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
-        if arrival.leaves_gap {
+        if arrival.has_gap {
             self.wake(links.now());
         }
-        let Note::Peer {
-            hub_cursor,
-            is_served,
-        } = arrival.note
-        else {
+        let Note::Peer { is_served, .. } = arrival.note else {
             return;
         };
         if !arrival.ends_ask {
             return;
         }
-        let candidate = Partner {
-            is_stranded: !is_served,
-            node: arrival.peer,
-        };
-        match self.partner {
-            // The partner was chosen for its link to the hub, and has lost it.
-            Some(partner) if partner.node == candidate.node && partner < candidate => {
-                self.drop_partner();
-            }
-            Some(partner) if partner < candidate => {}
-            _ if arrival.is_late => {}
-            _ => {
-                self.partner = Some(candidate);
-                self.search_count = 0;
-            }
+        let peer = arrival.peer;
+        if !arrival.is_late {
+            self.consider(Partner {
+                is_stranded: !is_served,
+                node: peer,
+            });
         }
+        // Ask again if the answer has left something open. Only the partner and the guest are asked, because
+        // a search must not start a long transfer with every leaf.
+        let is_partner = self.partner.is_some_and(|partner| partner.node == peer);
+        if (is_partner || peer == self.guest) && links.link(peer).needs_repair() {
+            ask(peer, links);
+        }
+    }
 
-        // A search must not start a long transfer with every leaf.
-        let is_partner = self.partner == Some(candidate);
-        if (is_partner || arrival.peer == self.guest) && links.link(arrival.peer).needs_repair() {
-            links.ask(arrival.peer, hub_cursor, peer_note(false, links));
+    /// Makes a leaf that has answered in time the partner, unless there is a better one.
+    fn consider(&mut self, candidate: Partner) {
+        let Some(better) = self.partner.filter(|partner| *partner < candidate) else {
+            self.partner = Some(candidate);
+            self.search_count = 0;
+            return;
+        };
+        if better.node == candidate.node {
+            // The partner was chosen for its link to the hub, and has lost it.
+            self.drop_partner();
         }
     }
 
@@ -320,31 +324,33 @@ impl RollCall {
     }
 
     /// Has the leaves that have replied ask those that have not. The ask makes a leaf check its link to the hub.
-    pub(crate) fn send_helpers<T: Item>(self, round: Round, links: &mut Links<T>) {
+    pub(crate) fn send_helpers<T: Item>(self, announcement: Announcement, links: &mut Links<T>) {
         let (helpers, unreached): (Vec<usize>, Vec<usize>) = links
             .leaves()
             .partition(|&leaf| links.link(leaf).has_echoed(self.began_at));
         if unreached.is_empty() {
             return;
         }
-        let note = Note::Hub(Round { unreached, ..round });
+        let note = Note::Hub(Announcement {
+            unreached,
+            ..announcement
+        });
         for helper in helpers.into_iter().take(MAX_FAN_OUT) {
             links.send_news(helper, &note);
         }
     }
 }
 
-/// Asks another node, unless the answer to an earlier ask can still come in time. Assumes that another leaf has
-/// received the same rounds as this one. If it has not, its answer says so.
+/// Asks another node, unless the answer to an earlier ask can still come in time.
 fn ask<T: Item>(peer: usize, links: &mut Links<T>) {
     let is_waiting = answer_due(peer, links).is_some_and(|due| due > links.now());
     if is_waiting || peer == links.origin.node {
         return;
     }
     if peer == HUB {
-        links.ask(HUB, None, Note::Leaf { may_wait: None });
+        links.send_ask(HUB, Note::Leaf { may_wait: None });
     } else {
-        links.ask(peer, links.hub_cursor(), peer_note(false, links));
+        links.send_ask(peer, peer_note(false, links));
     }
 }
 

@@ -75,7 +75,11 @@ impl<V> LegacyRun<V> {
         };
         let numbers = match self.gaps.numbers {
             Some((numbers, _)) => numbers,
-            None => Vec::from_iter((self.after + 1..).take(self.values.len())),
+            None => Vec::from_iter(
+                (self.after..u64::MAX)
+                    .map(|n| n + 1)
+                    .take(self.values.len()),
+            ),
         };
         std::iter::zip(self.values, numbers)
             .map(|(value, number)| T::from_legacy(value, origin, number))

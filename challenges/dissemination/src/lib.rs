@@ -8,6 +8,9 @@
 //! 3. The hub adds them to its own log (`Hub::receive`).
 //! 4. The hub sends its new values to every leaf, which is a *round* (`Hub::send_round`).
 //!
+//! If two hops are too slow, a node instead sends its values *directly* to all others. If the hub does not serve a
+//! leaf in time, that leaf is *stranded*, and exchanges values with the other leaves.
+//!
 //! The other files can be read in this order:
 //!
 //! | file | question |
@@ -63,6 +66,7 @@ mod log;
 mod pace;
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use glomers::{Context, Result};
@@ -74,7 +78,7 @@ pub use log::{Item, Origin};
 pub use pace::Pace;
 
 use failover::{RollCall, Watch};
-use link::{Arrival, HUB, Kind, Links, Note, Round};
+use link::{Announcement, Arrival, HUB, Kind, Links, Note};
 use pace::{MIN_PROMISE, Pacer, REPAIR_ROUND, Time, heartbeat_interval, next_tick};
 
 /// One node's part in the broadcast.
@@ -146,7 +150,7 @@ impl<T: Item> Dissemination<T> {
         match (&mut *self.role.borrow_mut(), arrival) {
             (Role::Hub(hub), Some(arrival)) => hub.receive(&arrival, links),
             (Role::Leaf(leaf), Some(arrival)) => leaf.receive(&arrival, links),
-            // The values have bypassed the hub. Their sender may die before the hub has them too.
+            // Without an `arrival`, the values were sent directly. Their sender may die before the hub has them too.
             (Role::Leaf(leaf), None) => leaf.relay_by(links.now() + 2 * REPAIR_ROUND),
             (Role::Hub(hub), None) => hub.schedule_round(None, links.now()),
         }
@@ -249,8 +253,8 @@ impl Leaf {
     }
 
     /// Sends the new values to the hub, and this node's own values to all other leaves too if two hops are
-    /// too slow. A leaf that is `called` replies even without values.
-    fn flush<T: Item>(&mut self, links: &mut Links<T>, is_called: bool) {
+    /// too slow. After a roll call, it sends a batch even without values.
+    fn flush<T: Item>(&mut self, links: &mut Links<T>, is_roll_call: bool) {
         let now = links.now();
         let plan = self.pacer.plan();
         let waited = self.unsent_since.take().map(|since| now - since);
@@ -262,12 +266,12 @@ impl Leaf {
         self.flushed_at = Some(now);
 
         let has_news = links.has_news_for_hub();
-        if self.watch.is_stranded() || !(has_news || is_called) {
+        if self.watch.is_stranded() || !(has_news || is_roll_call) {
             return;
         }
         // To keep a latency, the leaf and the hub share one round of waiting.
         let may_wait = waited
-            .filter(|_| plan.window.is_some())
+            .filter(|_| plan.has_deadline)
             .map(|waited| plan.round.saturating_sub(waited).into());
         links.send_news(HUB, &Note::Leaf { may_wait });
         if has_news {
@@ -280,7 +284,7 @@ impl Leaf {
         let now = links.now();
         let was_stranded = self.watch.is_stranded();
         self.watch.receive(arrival, links);
-        let Note::Hub(round) = &arrival.note else {
+        let Note::Hub(announcement) = &arrival.note else {
             if arrival.has_new_values {
                 self.relay_by(self.hold_until(now));
             }
@@ -289,15 +293,25 @@ impl Leaf {
         if self.watch.is_stranded() {
             return;
         }
-        self.pacer.update(round.network, now);
-        self.next_round = round.next.map(|next| now + next.into());
-        if round.is_roll_call || was_stranded {
-            self.flush(links, round.is_roll_call);
+        self.pacer.update(announcement.network, now);
+        self.next_round = announcement.next.map(|next| now + next.into());
+        if announcement.is_roll_call || was_stranded {
+            self.flush(links, announcement.is_roll_call);
         }
     }
 }
 
 /// The node that relays the values of all others.
+///
+/// ```text
+/// values:   x    x  x      x                          x
+/// rounds:   1--------2--------3--------4 . . . . . .  5--------
+///           at once  tick     tick     empty: idle    at once
+/// ```
+///
+/// A busy hub sends its rounds on regular ticks. Each promises another, so the leaves notice if one is missing.
+/// Once a promised round has nothing to carry, the hub is idle. No leaf expects the round after that, so it is a
+/// *roll call*, to which every leaf must reply.
 struct Hub {
     pacer: Pacer,
     /// When the values in the log, or the acknowledgements for them, must leave.
@@ -309,9 +323,10 @@ struct Hub {
     are_leaves_holding: bool,
     /// When the leaves expect a round at the latest, even an empty one.
     promised_at: Time,
-    /// Whether the last round was empty, so that the leaves expect only a heartbeat.
+    /// Whether the leaves expect no round with values, because the last was empty or there has been none.
     is_idle: bool,
-    roll_call: Option<RollCall>,
+    /// The roll calls that have not ended yet, the oldest first.
+    roll_calls: VecDeque<RollCall>,
 }
 
 impl Hub {
@@ -325,7 +340,7 @@ impl Hub {
             are_leaves_holding: false,
             promised_at: Time::ZERO,
             is_idle: true,
-            roll_call: None,
+            roll_calls: VecDeque::new(),
         }
     }
 
@@ -340,7 +355,7 @@ impl Hub {
             self.schedule_round(Some(Duration::ZERO), now);
         }
         if arrival.kind == Kind::Ask {
-            links.answer(arrival, Note::Hub(self.announcement(now)));
+            links.send_answer(arrival, Note::Hub(self.announcement(now)));
         }
         // Even values that the hub already had need a round, because it acknowledges them.
         let needs_ack = arrival.kind == Kind::News && arrival.has_values;
@@ -354,12 +369,13 @@ impl Hub {
     /// Makes sure that a round leaves within `may_wait`. That is normally the next regular round. But values
     /// that have just missed theirs get an extra round, and an idle hub does not wait at all.
     fn schedule_round(&mut self, may_wait: Option<Duration>, now: Time) {
+        // Skip the ticks at which there was nothing to send.
         self.tick = next_tick(self.tick, self.interval, now);
         let plan = self.pacer.plan();
-        let is_in_time = plan.window.is_some_and(|window| self.tick <= now + window);
         let due_at = if self.is_idle {
             now
-        } else if self.are_leaves_holding && is_in_time {
+        } else if self.are_leaves_holding && self.tick <= now + plan.window {
+            // The values were held back for this round.
             self.tick
         } else {
             self.tick.min(now + may_wait.unwrap_or(plan.round))
@@ -373,12 +389,12 @@ impl Hub {
         if self.round_at() <= now {
             self.send_round(links);
         }
-        if let Some(roll_call) = self.roll_call.take_if(|call| call.ends_at <= now) {
+        while let Some(roll_call) = self.roll_calls.pop_front_if(|call| call.ends_at <= now) {
             roll_call.send_helpers(self.announcement(now), links);
         }
         let round_at = self.round_at();
-        self.roll_call
-            .as_ref()
+        self.roll_calls
+            .front()
             .map_or(round_at, |call| call.ends_at.min(round_at))
     }
 
@@ -408,12 +424,11 @@ impl Hub {
             self.tick.max(now + MIN_PROMISE)
         };
 
-        // No leaf expects the first round after a pause, so no leaf would miss it.
         let is_roll_call = was_idle && !self.is_idle;
         if is_roll_call {
-            self.roll_call.get_or_insert_with(|| RollCall::begin(links));
+            self.roll_calls.push_back(RollCall::begin(links));
         }
-        let note = Note::Hub(Round {
+        let note = Note::Hub(Announcement {
             is_roll_call,
             ..self.announcement(now)
         });
@@ -422,9 +437,9 @@ impl Hub {
         }
     }
 
-    fn announcement(&self, now: Time) -> Round {
+    fn announcement(&self, now: Time) -> Announcement {
         let next = next_tick(self.tick, self.interval, now) - now;
-        Round {
+        Announcement {
             within: self.promised_at.saturating_sub(now).into(),
             next: (self.are_leaves_holding && !self.is_idle).then(|| next.into()),
             network: self.pacer.measured(),

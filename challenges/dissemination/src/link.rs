@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::journal;
-use crate::log::{Entry, Incarnation, Item, Log, Origin};
+use crate::log::{Entry, Item, Log, LogId, Origin};
 use crate::pace::{Millis, Network, RoundTrips, Time};
 
 /// The index of the hub in the list of nodes.
@@ -59,9 +59,9 @@ struct Head {
     note: Note,
 }
 
-/// A position in the log of one incarnation.
+/// A position in one log.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Cursor(Incarnation, u64);
+pub(crate) struct Cursor(LogId, u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -79,19 +79,16 @@ pub(crate) enum Kind {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Note {
     /// From the hub to a leaf.
-    Hub(Round),
+    Hub(Announcement),
     /// From a leaf to the hub, with the time for which the values may wait there.
     Leaf { may_wait: Option<Millis> },
     /// From one leaf to another, with how far the sender has read the hub's log, and whether the hub serves it.
-    Peer {
-        hub_cursor: Option<Cursor>,
-        is_served: bool,
-    },
+    Peer { hub_cursor: Cursor, is_served: bool },
 }
 
 /// The hub's announcement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Round {
+pub(crate) struct Announcement {
     /// The hub promises another round within this time.
     pub(crate) within: Millis,
     /// The time until the next regular round, if the leaf should hold its values back for it.
@@ -112,7 +109,7 @@ pub(crate) struct Arrival {
     pub(crate) note: Note,
     pub(crate) has_values: bool,
     pub(crate) has_new_values: bool,
-    pub(crate) leaves_gap: bool,
+    pub(crate) has_gap: bool,
     /// Whether the batch has ended a round trip that took too long.
     pub(crate) is_late: bool,
     /// Whether the batch answers this node's latest ask.
@@ -122,17 +119,9 @@ pub(crate) struct Arrival {
 /// What a node knows about one peer.
 #[derive(Default)]
 pub(crate) struct Link {
-    incarnation: Option<Incarnation>,
-    /// Positions in our log: the end of our last batch, and the peer's last acknowledgement.
-    sent: u64,
-    pub(crate) acked: u64,
-    /// The position in our log up to which asks must bring the peer, or 0 once they have.
-    target: u64,
-    /// Positions in the peer's log: how far we have read it without a gap, and how far we know it to reach.
-    received: u64,
-    length: u64,
-    /// The range of a batch that has overtaken an earlier one.
-    early: Range<u64>,
+    peer_log: Option<LogId>,
+    pub(crate) ours: Outgoing,
+    theirs: Incoming,
     /// The peer's last clock, and when it arrived.
     heard: Option<(u64, Time)>,
     /// When we sent the newest batch that the peer has echoed.
@@ -141,19 +130,72 @@ pub(crate) struct Link {
     pub(crate) asked_at: Option<Time>,
 }
 
-impl Link {
-    /// Returns a link to a peer that may lack anything in a log which ends at `end`. News starts from there.
+/// How far the peer has got in our log.
+#[derive(Default)]
+pub(crate) struct Outgoing {
+    /// The end of our last batch.
+    sent: u64,
+    pub(crate) acked: u64,
+    /// The position up to which asks have yet to bring the peer.
+    target: Option<u64>,
+    /// How far the peer has read the hub's log, if it has answered an ask without reaching the target.
+    hub_cursor: Option<Cursor>,
+}
+
+impl Outgoing {
+    /// Returns the state for a peer that may lack anything in a log which ends at `end`. News starts from there.
     fn new(end: u64) -> Self {
         Self {
             sent: end,
-            target: end,
+            target: Some(end),
             ..Self::default()
         }
     }
 
+    fn record_ack(&mut self, acked: u64, head: &Head) {
+        // This can move backward, because the peer may have lost its cursor.
+        self.acked = acked;
+        if self.target.is_none_or(|target| target <= acked) {
+            self.target = None;
+            self.hub_cursor = None;
+        } else if let Note::Peer { hub_cursor, .. } = head.note {
+            self.hub_cursor = Some(hub_cursor);
+        }
+    }
+}
+
+/// How far we have got in the peer's log.
+#[derive(Default)]
+struct Incoming {
+    /// How far we have read it without a gap.
+    received: u64,
+    /// How far we know it to reach.
+    length: u64,
+    /// The range of a batch that has overtaken an earlier one.
+    early: Range<u64>,
+}
+
+impl Incoming {
+    fn record_batch(&mut self, head: &Head, has_gap: bool) {
+        let Cursor(sender, end) = head.end;
+        // The rest of a cut ask or answer takes another ask, whereas the rest of the news is on its way.
+        let has_rest = head.is_cut && head.kind != Kind::News;
+        self.length = self.length.max(end.saturating_add(has_rest.into()));
+        if !has_gap {
+            self.received = self.received.max(end);
+        } else if head.after.0 == sender {
+            self.early = head.after.1..end;
+        }
+        if self.early.contains(&self.received) {
+            self.received = self.early.end;
+        }
+    }
+}
+
+impl Link {
     /// Returns whether either side lacks entries that only an ask will bring.
     pub(crate) fn needs_repair(&self) -> bool {
-        self.received < self.length || self.acked < self.target
+        self.theirs.received < self.theirs.length || self.ours.target.is_some()
     }
 
     /// Returns whether the peer has echoed a batch that we sent at `time` or later.
@@ -164,7 +206,7 @@ impl Link {
 
     /// Returns whether the peer is known to have an entry without being sent it.
     fn holds<T>(&self, entry: &Entry<T>) -> bool {
-        entry.holder.is_some() && entry.holder == self.incarnation
+        entry.holder.is_some() && entry.holder == self.peer_log
     }
 }
 
@@ -185,7 +227,7 @@ pub(crate) struct Links<T: Item> {
     pub(crate) log: Log<T>,
     pub(crate) round_trips: RoundTrips,
     links: BTreeMap<usize, Link>,
-    /// A leaf's latest checkpoints with the hub's current incarnation, the oldest first.
+    /// A leaf's latest checkpoints in the hub's current log, the oldest first.
     checkpoints: VecDeque<Checkpoint>,
     /// The end of the log that was on the disk.
     restored_end: u64,
@@ -224,17 +266,18 @@ impl<T: Item> Links<T> {
     }
 
     pub(crate) fn link(&mut self, peer: usize) -> &mut Link {
-        self.links
-            .entry(peer)
-            .or_insert_with(|| Link::new(self.restored_end))
+        self.links.entry(peer).or_insert_with(|| Link {
+            ours: Outgoing::new(self.restored_end),
+            ..Link::default()
+        })
     }
 
     /// Adds a value that this node publishes, and returns whether it is new.
     pub(crate) fn add_own(&mut self, value: &T) -> bool {
-        self.add(value, Some(self.origin.incarnation))
+        self.add(value, Some(self.origin.log_id()))
     }
 
-    fn add(&mut self, value: &T, holder: Option<Incarnation>) -> bool {
+    fn add(&mut self, value: &T, holder: Option<LogId>) -> bool {
         let is_new = self.log.add(value, holder);
         if is_new {
             journal::store(&self.cx, value, &self.log);
@@ -247,7 +290,7 @@ impl<T: Item> Links<T> {
         let own_values: Vec<&T> = self
             .log
             .after(position)
-            .filter(|(_, entry)| entry.holder == Some(self.origin.incarnation))
+            .filter(|(_, entry)| entry.holder == Some(self.origin.log_id()))
             .map(|(_, entry)| &entry.value)
             .collect();
         for values in own_values.chunks(MAX_VALUES) {
@@ -264,7 +307,7 @@ impl<T: Item> Links<T> {
 
     /// Returns whether the log has an entry that the hub may lack and has not been sent.
     pub(crate) fn has_news_for_hub(&mut self) -> bool {
-        let sent = self.link(HUB).sent;
+        let sent = self.link(HUB).ours.sent;
         let hub = &self.links[&HUB];
         self.log.after(sent).any(|(_, entry)| !hub.holds(entry))
     }
@@ -272,37 +315,47 @@ impl<T: Item> Links<T> {
     /// Sends the entries since the last batch, in as many messages as that takes.
     pub(crate) fn send_news(&mut self, peer: usize, note: &Note) {
         loop {
-            let sent = self.link(peer).sent;
+            let sent = self.link(peer).ours.sent;
             self.send(peer, Kind::News, sent, self.cursor(sent), note.clone());
-            if self.link(peer).sent == self.log.end() {
+            if self.link(peer).ours.sent == self.log.end() {
                 return;
             }
         }
     }
 
     /// Sends one message of the entries that a peer has not acknowledged, and asks for those that we lack.
-    /// Skips what the peer has from the hub, assuming that it has read the hub's log up to `hub_cursor`.
-    pub(crate) fn ask(&mut self, peer: usize, hub_cursor: Option<Cursor>, note: Note) {
-        self.link(peer).asked_at = Some(self.now());
-        self.link(peer).target = self.log.end();
-        self.resend(peer, Kind::Ask, hub_cursor, note);
+    pub(crate) fn send_ask(&mut self, peer: usize, note: Note) {
+        let now = self.now();
+        let end = self.log.end();
+        let own_hub_cursor = self.hub_cursor();
+        let link = self.link(peer);
+        link.asked_at = Some(now);
+        link.ours.target = Some(end);
+        // Until another leaf says otherwise, assume that it has received the same rounds as we have.
+        let hub_cursor = link.ours.hub_cursor.unwrap_or(own_hub_cursor);
+        self.resend(peer, Kind::Ask, (peer != HUB).then_some(hub_cursor), note);
     }
 
-    pub(crate) fn answer(&mut self, ask: &Arrival, note: Note) {
+    pub(crate) fn send_answer(&mut self, ask: &Arrival, note: Note) {
         let hub_cursor = match ask.note {
-            Note::Peer { hub_cursor, .. } => hub_cursor,
+            Note::Peer { hub_cursor, .. } => Some(hub_cursor),
             Note::Hub(_) | Note::Leaf { .. } => None,
         };
         self.resend(ask.peer, Kind::Answer, hub_cursor, note);
     }
 
+    /// Sends a batch that starts at the peer's last acknowledgement. If the peer has read the hub's log up to
+    /// `hub_cursor`, the batch can start at the matching checkpoint instead.
     fn resend(&mut self, peer: usize, kind: Kind, hub_cursor: Option<Cursor>, note: Note) {
-        let acked = self.link(peer).acked;
-        let shared = hub_cursor
-            .and_then(|cursor| Some((self.shared_position(cursor)?, cursor)))
-            .filter(|&(position, _)| position > acked);
-        let (start, after) = shared.unwrap_or((acked, self.cursor(acked)));
-        self.send(peer, kind, start, after, note);
+        let acked = self.link(peer).ours.acked;
+        if let Some(hub_cursor) = hub_cursor
+            && let Some(checkpoint) = self.find_checkpoint(hub_cursor)
+            && checkpoint.own_position > acked
+        {
+            self.send(peer, kind, checkpoint.own_position, hub_cursor, note);
+        } else {
+            self.send(peer, kind, acked, self.cursor(acked), note);
+        }
     }
 
     /// Sends one batch, with the entries after position `start`.
@@ -321,14 +374,14 @@ impl<T: Item> Links<T> {
         let first_left_out = entries.next().map(|(position, _)| position);
         let end = first_left_out.map_or(self.log.end(), |position| position - 1);
         drop(entries);
-        link.sent = link.sent.max(end);
+        link.ours.sent = link.ours.sent.max(end);
 
         let head = Head {
             kind,
             after,
-            end: Cursor(self.origin.incarnation, end),
+            end: Cursor(self.origin.log_id(), end),
             is_cut: first_left_out.is_some(),
-            ack: link.incarnation.map(|peer| Cursor(peer, link.received)),
+            ack: link.peer_log.map(|log| Cursor(log, link.theirs.received)),
             clock: now.as_millis() as u64,
             echo: link.heard.map(|(clock, at)| (clock, (now - at).into())),
             note,
@@ -338,110 +391,106 @@ impl<T: Item> Links<T> {
             .send(&self.cx.nodes()[peer], &Gossip::<&T> { values, head });
     }
 
-    /// Adds a message's values to the log, and returns the new ones. Also returns the message's header, if any.
+    /// Adds a message's values to the log, and returns the new ones. If the message is a batch, also moves the
+    /// cursors and describes it.
     pub(crate) fn receive(&mut self, peer: usize, gossip: Gossip<T>) -> (Vec<T>, Option<Arrival>) {
         let Gossip { mut values, head } = gossip;
+        let Some(head) = head else {
+            values.retain(|value| self.add(value, None));
+            return (values, None);
+        };
+        let Cursor(sender, _) = head.end;
+        self.reset_if_restarted(peer, sender);
         let has_values = !values.is_empty();
-        let sender = head.as_ref().map(|head| head.end.0);
-        if let Some(sender) = sender {
-            self.greet(peer, sender);
-        }
         values.retain(|value| {
-            let is_new = self.add(value, sender);
-            if let Some(hub) = sender.filter(|_| peer == HUB && !is_new) {
-                self.log.set_holder(value, hub);
+            let is_new = self.add(value, Some(sender));
+            if peer == HUB && !is_new {
+                self.log.set_holder(value, sender);
             }
             is_new
         });
-        let arrival = head.map(|head| {
-            let leaves_gap = !self.move_cursors(peer, &head);
-            let is_late = !self.measure_round_trip(peer, &head);
-            let link = self.link(peer);
-            let ends_ask =
-                head.kind == Kind::Answer && link.asked_at.is_some_and(|at| link.has_echoed(at));
-            if ends_ask {
-                link.asked_at = None;
-            }
-            Arrival {
-                peer,
-                kind: head.kind,
-                note: head.note,
-                has_values,
-                has_new_values: !values.is_empty(),
-                leaves_gap,
-                is_late,
-                ends_ask,
-            }
-        });
-        (values, arrival)
+
+        let now = self.now();
+        self.link(peer).heard = Some((head.clock, now));
+        let mut arrival = Arrival {
+            peer,
+            kind: head.kind,
+            note: head.note.clone(),
+            has_values,
+            has_new_values: !values.is_empty(),
+            has_gap: true,
+            is_late: false,
+            ends_ask: false,
+        };
+        // A sender that has never heard from us acknowledges nothing.
+        let Cursor(addressee, acked) = head.ack.unwrap_or(self.cursor(0));
+        if addressee == self.origin.log_id() {
+            arrival.has_gap = !self.has_read(peer, head.after);
+            self.move_cursors(peer, &head, acked, arrival.has_gap);
+            self.read_echo(&head, &mut arrival);
+        } else {
+            // The batch was meant for an earlier run of this node, and leaves out the values that came from there.
+            let theirs = &mut self.link(peer).theirs;
+            theirs.length = theirs.length.max(head.end.1);
+        }
+        (values, Some(arrival))
     }
 
     /// Forgets all about a peer that has restarted, because it may have lost its disk.
-    fn greet(&mut self, peer: usize, incarnation: Incarnation) {
+    fn reset_if_restarted(&mut self, peer: usize, peer_log: LogId) {
         let end = self.log.end();
         let link = self.link(peer);
-        let has_restarted = link.incarnation.is_some_and(|known| known != incarnation);
-        if has_restarted {
-            *link = Link {
-                asked_at: link.asked_at,
-                ..Link::new(end)
-            };
+        if link
+            .peer_log
+            .replace(peer_log)
+            .is_none_or(|known| known == peer_log)
+        {
+            return;
         }
-        link.incarnation = Some(incarnation);
-        if has_restarted && peer == HUB {
+        link.ours = Outgoing::new(end);
+        link.theirs = Incoming::default();
+        if peer == HUB {
             self.checkpoints.clear();
         }
     }
 
-    /// Records a batch's acknowledgement and range, and returns whether the range continues what we have read.
-    fn move_cursors(&mut self, peer: usize, head: &Head) -> bool {
-        let Cursor(sender, end) = head.end;
-        // A batch for an earlier incarnation of this node leaves out the values that came from there.
-        let own_incarnation = self.origin.incarnation;
-        let ack = head.ack.unwrap_or(self.cursor(0));
-        let is_for_us = ack.0 == own_incarnation;
-        let received = Cursor(sender, self.link(peer).received);
-        let is_gapless = is_for_us
-            && [Some(received), self.hub_cursor()]
-                .into_iter()
-                .flatten()
-                .any(|Cursor(log, position)| log == head.after.0 && position >= head.after.1);
-
-        let link = self.link(peer);
-        link.acked = if is_for_us { ack.1 } else { 0 };
-        if link.acked >= link.target {
-            link.target = 0;
-        }
-        // The rest of a cut ask or answer takes another ask, whereas the rest of the news is on its way.
-        let has_rest = head.is_cut && head.kind != Kind::News;
-        link.length = link.length.max(end.saturating_add(has_rest.into()));
-        if is_gapless {
-            link.received = link.received.max(end);
-        } else if is_for_us && head.after.0 == sender {
-            link.early = head.after.1..end;
-        }
-        if link.early.contains(&link.received) {
-            link.received = link.early.end;
-        }
-        if peer == HUB && is_gapless && !head.is_cut && end == link.length {
-            self.add_checkpoint();
-        }
-        is_gapless
+    /// Returns whether we have read a peer's log, or the hub's, up to a cursor.
+    fn has_read(&self, peer: usize, Cursor(log, position): Cursor) -> bool {
+        let link = &self.links[&peer];
+        let Cursor(hub_log, hub_position) = self.hub_cursor();
+        (Some(log) == link.peer_log && position <= link.theirs.received)
+            || (log == hub_log && position <= hub_position)
     }
 
-    /// Returns `false` if the batch ends a round trip that took too long.
-    fn measure_round_trip(&mut self, peer: usize, head: &Head) -> bool {
-        let now = self.now();
-        self.link(peer).heard = Some((head.clock, now));
-        let is_for_us = head.ack.is_some_and(|ack| ack.0 == self.origin.incarnation);
-        let Some((clock, held)) = head.echo.filter(|_| is_for_us) else {
-            return true;
-        };
-        let sent_at = Duration::from_millis(clock).min(now);
+    fn move_cursors(&mut self, peer: usize, head: &Head, acked: u64, has_gap: bool) {
         let link = self.link(peer);
-        link.echoed = link.echoed.max(Some(sent_at));
+        link.ours.record_ack(acked, head);
+        link.theirs.record_batch(head, has_gap);
+        // A checkpoint needs the hub's whole log, because a key that a part of it lacks may have moved further on.
+        // And the batch must be the newest, or our log could have entries that the hub has sent since.
+        let is_newest = head.end.1 == link.theirs.length;
+        if peer == HUB && is_newest && !head.is_cut && !link.needs_repair() {
+            self.add_checkpoint();
+        }
+    }
+
+    /// Measures the round trip that a batch completes.
+    fn read_echo(&mut self, head: &Head, arrival: &mut Arrival) {
+        let Some((clock, held)) = head.echo else {
+            return;
+        };
+        let now = self.now();
+        let sent_at = Duration::from_millis(clock).min(now);
         let round_trip = (now - sent_at).saturating_sub(held.into());
-        self.round_trips.add(round_trip, now)
+        let is_timely = self.round_trips.add(round_trip, now);
+        arrival.is_late = !is_timely;
+
+        let link = self.link(arrival.peer);
+        link.echoed = link.echoed.max(Some(sent_at));
+        if head.kind == Kind::Answer && link.asked_at.is_some_and(|at| link.has_echoed(at)) {
+            link.asked_at = None;
+            arrival.ends_ask = true;
+        }
     }
 
     /// Records that we have the hub's whole log. That has our entries up to the first which the hub has neither
@@ -449,10 +498,10 @@ impl<T: Item> Links<T> {
     fn add_checkpoint(&mut self) {
         let hub = &self.links[&HUB];
         let last = self.checkpoints.back().copied();
-        let shared = hub.acked.max(last.unwrap_or_default().own_position);
+        let shared = hub.ours.acked.max(last.unwrap_or_default().own_position);
         let first_unshared = self.log.after(shared).find(|(_, entry)| !hub.holds(entry));
         let checkpoint = Checkpoint {
-            hub_position: hub.received,
+            hub_position: hub.theirs.received,
             own_position: first_unshared.map_or(self.log.end(), |(position, _)| position - 1),
         };
         if last != Some(checkpoint) {
@@ -463,22 +512,25 @@ impl<T: Item> Links<T> {
         }
     }
 
-    /// Returns the end of the hub's log when this leaf last had all of it.
-    pub(crate) fn hub_cursor(&self) -> Option<Cursor> {
-        let position = self.checkpoints.back()?.hub_position;
-        Some(Cursor(self.links[&HUB].incarnation?, position))
+    /// Returns the end of the hub's log at the last checkpoint. Without one, returns a cursor that is not in the
+    /// hub's log, and so matches no checkpoint of a peer.
+    pub(crate) fn hub_cursor(&self) -> Cursor {
+        let hub_log = self.links.get(&HUB).and_then(|hub| hub.peer_log);
+        hub_log
+            .zip(self.checkpoints.back())
+            .map_or(self.cursor(0), |(log, last)| Cursor(log, last.hub_position))
     }
 
-    /// Returns how much of our log a peer has if it has the hub's log up to a cursor.
-    fn shared_position(&self, Cursor(hub, position): Cursor) -> Option<u64> {
-        self.hub_cursor().filter(|own| own.0 == hub)?;
+    /// Returns the last checkpoint that holds for a peer which has read the hub's log up to a cursor.
+    fn find_checkpoint(&self, Cursor(log, position): Cursor) -> Option<Checkpoint> {
+        let is_same_hub = log == self.hub_cursor().0;
         self.checkpoints
             .iter()
-            .rfind(|checkpoint| checkpoint.hub_position <= position)
-            .map(|checkpoint| checkpoint.own_position)
+            .copied()
+            .rfind(|checkpoint| is_same_hub && checkpoint.hub_position <= position)
     }
 
     fn cursor(&self, position: u64) -> Cursor {
-        Cursor(self.origin.incarnation, position)
+        Cursor(self.origin.log_id(), position)
     }
 }

@@ -48,9 +48,9 @@ impl Item for i64 {
     }
 }
 
-/// A random number that a node chooses when it starts. Positions are valid only within one incarnation,
-/// because the node's disk may be new, or an old backup.
-pub(crate) type Incarnation = u32;
+/// The name of one origin's log. Positions are valid only within one run of a node, because its disk may be new,
+/// or an old backup.
+pub(crate) type LogId = u64;
 
 /// One run of a node, from its start to its crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -60,6 +60,12 @@ pub struct Origin {
     pub node: usize,
     /// A random number that the node chooses when it starts.
     pub incarnation: u32,
+}
+
+impl Origin {
+    pub(crate) fn log_id(self) -> LogId {
+        (self.node as u64) << 32 | u64::from(self.incarnation)
+    }
 }
 
 /// An origin is part of many values, so its JSON has no names.
@@ -78,7 +84,7 @@ impl From<(usize, u32)> for Origin {
 pub(crate) struct Entry<T> {
     pub(crate) value: T,
     /// A node that has the value, so that it need not be sent there: the publisher or the sender.
-    pub(crate) holder: Option<Incarnation>,
+    pub(crate) holder: Option<LogId>,
     /// The number of keys for which this is the newest value.
     key_count: usize,
 }
@@ -116,7 +122,7 @@ impl<T: Item> Log<T> {
     }
 
     /// Appends a value if it is the newest for any of its keys, and returns whether it is.
-    pub(crate) fn add(&mut self, value: &T, holder: Option<Incarnation>) -> bool {
+    pub(crate) fn add(&mut self, value: &T, holder: Option<LogId>) -> bool {
         let position = self.end + 1;
         let mut key_count = 0;
         for key in value.keys() {
@@ -153,7 +159,7 @@ impl<T: Item> Log<T> {
     }
 
     /// Records that `holder` has a value which was in the log already.
-    pub(crate) fn set_holder(&mut self, value: &T, holder: Incarnation) {
+    pub(crate) fn set_holder(&mut self, value: &T, holder: LogId) {
         for key in value.keys() {
             let position = self.positions.get(&key);
             if let Some(entry) = position.and_then(|position| self.entries.get_mut(position))

@@ -57,13 +57,19 @@ impl Pace {
 }
 
 /// How values travel at the moment.
+///
+/// Take a latency of 600 ms, and a steady round trip of 200 ms. A value's two hops take one round trip, and the
+/// margin is 50 ms, which leaves a `round` of 350 ms. A leaf aims its batch to reach the hub 16 ms early, the `lead`.
+/// The hub knows a batch to be meant for a round if it comes in the 25 ms before, the `window`.
 pub(crate) struct Plan {
     /// The time between the hub's rounds.
     pub(crate) round: Duration,
-    /// If leaves hold values back, how long before a round their values should reach the hub.
+    /// Whether no value may wait for longer than one round, at its leaf and at the hub together.
+    pub(crate) has_deadline: bool,
+    /// If leaves can hold values back, how long before a round their values should reach the hub.
     pub(crate) lead: Option<Duration>,
-    /// If there is a latency to keep, how long before its round a batch that was held back can reach the hub.
-    pub(crate) window: Option<Duration>,
+    /// How much before its round a batch that was held back can reach the hub.
+    pub(crate) window: Duration,
     /// If values go straight to all nodes, how long they may first wait for others.
     pub(crate) direct: Option<Duration>,
 }
@@ -71,7 +77,7 @@ pub(crate) struct Plan {
 impl Plan {
     fn for_latency(limit: Duration, network: Network) -> Self {
         let margin = (limit / 12).min(MAX_MARGIN);
-        // A few samples do not show the worst case of an unsteady network.
+        // A few samples do not show the worst case of an unsteady network, so add a quarter to their range.
         let available = limit.saturating_sub(margin + network.spread() / 4);
         let round = available.saturating_sub(network.slowest.into());
         if round <= margin {
@@ -79,20 +85,22 @@ impl Plan {
         }
         // A leaf aims at a round by the arrival of the last one, so it is off by as much as a hop varies.
         let aiming_error = network.spread() / 2;
+        // Leaves hold nothing back if that costs more than an eighth of the round.
         let can_aim = aiming_error <= round / 8;
         let round = if can_aim { round - aiming_error } else { round };
         Self {
             round: whole_wait(round).max(ms(1)),
             lead: can_aim.then_some(margin / 3),
-            window: Some(margin / 2 + network.spread()),
+            window: margin / 2 + network.spread(),
+            has_deadline: true,
             direct: None,
         }
     }
 
-    /// Returns the plan for an unknown network, on which only one hop is sure to fit. Values first wait a little,
-    /// because the hub's first message may show that two hops fit too. They wait a tenth of the time that a
-    /// hop of challenge 3d would leave.
+    /// Returns the plan for an unknown network. Only sending directly is safe there, but it is expensive. So values
+    /// first wait a little for the hub's first message, which usually shows that two hops fit.
     fn for_start(limit: Duration) -> Self {
+        // This waits for a tenth of the time that one hop of challenge 3d leaves.
         Self::direct(limit.saturating_sub(ms(100)) / 10)
     }
 
@@ -100,7 +108,8 @@ impl Plan {
         Self {
             round: REPAIR_ROUND,
             lead: None,
-            window: None,
+            window: Duration::ZERO,
+            has_deadline: false,
             direct: Some(whole_wait(wait)),
         }
     }
@@ -110,7 +119,8 @@ impl Plan {
         Self {
             round,
             lead: Some((round / 4).min(SLACK)),
-            window: None,
+            window: Duration::ZERO,
+            has_deadline: false,
             direct: None,
         }
     }

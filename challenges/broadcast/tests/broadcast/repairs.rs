@@ -193,6 +193,22 @@ fn idle_leaf_without_a_link_to_the_hub_gets_a_value_within_two_seconds() {
     });
 }
 
+/// The hub falls idle between the two values, while the roll call of the first may still be open.
+#[test]
+fn link_that_breaks_between_two_bursts_is_bypassed() {
+    for_seeds(1, |seed| {
+        for pause_ms in (300..1000).step_by(100) {
+            let mut script = Script::default();
+            script.write(secs(10), 0);
+            script.cut(secs(10) + ms(pause_ms), [0, 24]);
+            script.write(secs(10) + ms(pause_ms + 10), 0);
+            let run = script.run(seed, 25, Pace::BALANCED, secs(20));
+            let max = DeliveryTimes::from_run(&run, 25).max();
+            assert!(max <= secs(2), "{max:?} after {pause_ms} ms");
+        }
+    });
+}
+
 /// Only n1 receives the round, and no node has another value or expects another round.
 #[test]
 fn value_spreads_if_the_hub_dies_in_the_middle_of_a_round() {
