@@ -25,7 +25,7 @@ const MAX_ROUND: Duration = ms(5000);
 
 /// The most of a latency that is kept free for delays which no round trip has shown yet. With less, a busy
 /// machine causes extra rounds. With more, all rounds are shorter.
-const MAX_MARGIN: Duration = ms(50);
+const MAX_MARGIN: Duration = ms(40);
 
 /// How much later than any recent message one may be before it is overdue. With less, a busy machine looks
 /// like a dead hub. With more, a failover takes longer.
@@ -59,8 +59,8 @@ impl Pace {
 /// How values travel at the moment.
 ///
 /// Take a latency of 600 ms, and a steady round trip of 200 ms. A value's two hops take one round trip, and the
-/// margin is 50 ms, which leaves a `round` of 350 ms. A leaf aims its batch to reach the hub 16 ms early, the `lead`.
-/// The hub knows a batch to be meant for a round if it comes in the 25 ms before, the `window`.
+/// margin is 40 ms, which leaves a `round` of 360 ms. A leaf aims its batch to reach the hub 13 ms early, the `lead`.
+/// The hub knows a batch to be meant for a round if it comes in the 20 ms before, the `window`.
 pub(crate) struct Plan {
     /// The time between the hub's rounds.
     pub(crate) round: Duration,

@@ -146,7 +146,8 @@ fn profiles_meet_their_targets_after_a_slow_start() {
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            assert!(run.net().delayed > 50, "too few messages were delayed");
+            // The first second has about 50 values, and `frugal` sends little else.
+            assert!(run.net().delayed > 25, "too few messages were delayed");
             targets.assert_message_cost(&run);
             let times = DeliveryTimes::from_run(&run, 25);
             assert!(times.max() < targets.max_latency + ms(200));

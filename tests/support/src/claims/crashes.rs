@@ -145,7 +145,8 @@ pub fn assert_survives_torn_writes(
     make_node: fn(&Context) -> Result<AnyNode>,
 ) {
     let torn_count = AtomicU64::new(0);
-    search(challenge, NODES, NODES).assert_survives(2 * SEEDS, |config| {
+    // Only about one run in six has a crash during a sync.
+    search(challenge, NODES, NODES).assert_survives(6 * SEEDS, |config| {
         let disks = Disks::new(ms(20));
         let run = simulate_nodes(challenge, config, disks.clone().give_to(make_node));
         torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
