@@ -137,6 +137,7 @@ impl Watch {
     }
 
     fn receive_from_peer<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
+        let is_served = !self.is_stranded() && links.link(HUB).asked_at.is_none();
         let soon = links.now() + 2 * links.round_trips.timeout();
         let is_round_due_soon = self.round_due.is_none_or(|due| due <= soon);
         if let Some(stranded) = &mut self.stranded {
@@ -146,7 +147,6 @@ impl Watch {
             ask(HUB, links);
         }
         if arrival.kind == Kind::Ask {
-            let is_served = !self.is_stranded() && links.link(HUB).asked_at.is_none();
             links.send_answer(arrival, peer_note(is_served, links));
         }
     }

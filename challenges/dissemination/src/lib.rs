@@ -79,7 +79,7 @@ pub use pace::Pace;
 
 use failover::{RollCall, Watch};
 use link::{Announcement, Arrival, HUB, Kind, Links, Note};
-use pace::{MIN_PROMISE, Pacer, REPAIR_ROUND, Time, heartbeat_interval, next_tick};
+use pace::{MIN_PROMISE, Pacer, REPAIR_ROUND, TIMER_DELAY, Time, heartbeat_interval, next_tick};
 
 /// One node's part in the broadcast.
 pub struct Dissemination<T: Item> {
@@ -259,7 +259,11 @@ impl Leaf {
         let plan = self.pacer.plan();
         let waited = self.unsent_since.take().map(|since| now - since);
         self.relay_at = None;
-        if plan.direct.is_some() {
+        // After a change of plan, values may have waited too long for two hops.
+        let is_overdue = plan
+            .max_wait
+            .is_some_and(|max_wait| waited > Some(max_wait + TIMER_DELAY));
+        if plan.direct.is_some() || is_overdue {
             links.send_directly(self.flushed, self.watch.is_stranded());
         }
         self.flushed = links.log.end();
@@ -269,10 +273,10 @@ impl Leaf {
         if self.watch.is_stranded() || !(has_news || is_roll_call) {
             return;
         }
-        // To keep a latency, the leaf and the hub share one round of waiting.
-        let may_wait = waited
-            .filter(|_| plan.has_deadline)
-            .map(|waited| plan.round.saturating_sub(waited).into());
+        let may_wait = plan
+            .max_wait
+            .zip(waited)
+            .map(|(max_wait, waited)| max_wait.saturating_sub(waited).into());
         links.send_news(HUB, &Note::Leaf { may_wait });
         if has_news {
             self.watch.expect_ack(links.log.end(), now + plan.round);

@@ -27,6 +27,9 @@ const MAX_ROUND: Duration = ms(5000);
 /// machine causes extra rounds. With more, all rounds are shorter.
 const MAX_MARGIN: Duration = ms(40);
 
+/// How late a timer fires on a machine that is not overloaded.
+pub(crate) const TIMER_DELAY: Duration = ms(5);
+
 /// How much later than any recent message one may be before it is overdue. With less, a busy machine looks
 /// like a dead hub. With more, a failover takes longer.
 const SLACK: Duration = ms(150);
@@ -64,8 +67,8 @@ impl Pace {
 pub(crate) struct Plan {
     /// The time between the hub's rounds.
     pub(crate) round: Duration,
-    /// Whether no value may wait for longer than one round, at its leaf and at the hub together.
-    pub(crate) has_deadline: bool,
+    /// If there is a latency to keep, how long a value may wait at its leaf and at the hub together.
+    pub(crate) max_wait: Option<Duration>,
     /// If leaves can hold values back, how long before a round their values should reach the hub.
     pub(crate) lead: Option<Duration>,
     /// How much before its round a batch that was held back can reach the hub.
@@ -77,14 +80,16 @@ pub(crate) struct Plan {
 impl Plan {
     fn for_latency(limit: Duration, network: Network) -> Self {
         let margin = (limit / 12).min(MAX_MARGIN);
-        // A few samples do not show the worst case of an unsteady network, so add a quarter to their range.
-        let available = limit.saturating_sub(margin + network.spread() / 4);
+        // A few samples do not show the worst case of an unsteady network, so add a third to their range.
+        let available = limit.saturating_sub(margin + network.spread() / 3);
         let round = available.saturating_sub(network.slowest.into());
         if round <= margin {
             return Self::direct(available.saturating_sub(network.longest_hop()));
         }
-        // A leaf aims at a round by the arrival of the last one, so it is off by as much as a hop varies.
-        let aiming_error = network.spread() / 2;
+        let max_wait = whole_wait(round);
+        // A leaf aims at a round by the arrival of the last one, so it is off by as much as a hop varies. That is
+        // half as much as a round trip does, but the samples rarely show the extremes of both hops together.
+        let aiming_error = network.spread() * 2 / 3;
         // Leaves hold nothing back if that costs more than an eighth of the round.
         let can_aim = aiming_error <= round / 8;
         let round = if can_aim { round - aiming_error } else { round };
@@ -92,7 +97,7 @@ impl Plan {
             round: whole_wait(round).max(ms(1)),
             lead: can_aim.then_some(margin / 3),
             window: margin / 2 + network.spread(),
-            has_deadline: true,
+            max_wait: Some(max_wait),
             direct: None,
         }
     }
@@ -101,7 +106,12 @@ impl Plan {
     /// first wait a little for the hub's first message, which usually shows that two hops fit.
     fn for_start(limit: Duration) -> Self {
         // This waits for a tenth of the time that one hop of challenge 3d leaves.
-        Self::direct(limit.saturating_sub(ms(100)) / 10)
+        let wait = limit.saturating_sub(ms(100)) / 10;
+        Self {
+            // The next round announces the hub's measurement.
+            round: MIN_PROMISE,
+            ..Self::direct(wait)
+        }
     }
 
     fn direct(wait: Duration) -> Self {
@@ -109,7 +119,7 @@ impl Plan {
             round: REPAIR_ROUND,
             lead: None,
             window: Duration::ZERO,
-            has_deadline: false,
+            max_wait: None,
             direct: Some(whole_wait(wait)),
         }
     }
@@ -120,7 +130,7 @@ impl Plan {
             round,
             lead: Some((round / 4).min(SLACK)),
             window: Duration::ZERO,
-            has_deadline: false,
+            max_wait: None,
             direct: None,
         }
     }

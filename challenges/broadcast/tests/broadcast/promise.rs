@@ -195,8 +195,9 @@ fn network_that_is_too_slow_is_used_directly() {
                 .run(load().time_limit(secs(12)));
             assert_eq!(run.ok_fraction(), 1.0);
             // Until a node knows the network, its values wait 50 ms for the hub's first message.
-            assert!(max_delivery_time(&run, 25, Duration::ZERO) <= hop + ms(52));
-            assert!(max_delivery_time(&run, 25, secs(5)) <= hop + ms(2));
+            let [first, later] = [0, 6].map(|hops| max_delivery_time(&run, 25, hop * hops));
+            assert!(first <= hop + ms(52), "{first:?} over {hop:?}");
+            assert!(later <= hop + ms(2), "{later:?} over {hop:?}");
         }
     });
 }
