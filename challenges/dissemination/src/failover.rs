@@ -115,9 +115,16 @@ impl Watch {
         let acked = links.link(HUB).ours.acked;
         self.unacked.retain(|&(end, _)| end > acked);
 
-        if self.is_stranded() && !arrival.is_late {
-            // Any batch shows that the hub reaches us. Only a fresh echo shows that we reach the hub too.
-            let recently = now.saturating_sub(links.round_trips.timeout());
+        if let Some(stranded) = &self.stranded
+            && !arrival.is_late
+        {
+            // Any batch shows that the hub reaches us. Only an echo shows that we reach the hub too. It must be
+            // fresh, unless we have merely guessed that the hub was late.
+            let recently = if stranded.was_guess {
+                Time::ZERO
+            } else {
+                now.saturating_sub(links.round_trips.timeout())
+            };
             if links.link(HUB).has_echoed(recently) {
                 links.link(HUB).asked_at = None;
                 self.stranded = None;
@@ -154,6 +161,8 @@ impl Watch {
 
 /// The state of a leaf that the hub does not serve.
 struct Stranded {
+    /// Whether this leaf gave up on the hub before it had measured any round trip.
+    was_guess: bool,
     partner: Option<Partner>,
     /// The other leaf that a turn has asked last.
     guest: usize,
@@ -177,6 +186,7 @@ struct Partner {
 impl Stranded {
     fn new<T: Item>(links: &Links<T>) -> Self {
         Self {
+            was_guess: links.round_trips.network().is_none(),
             partner: None,
             guest: links.origin.node,
             turn_count: 0,
@@ -321,6 +331,12 @@ impl RollCall {
             // A false alarm costs many messages, so the hub is more patient than a leaf.
             ends_at: now + 2 * links.round_trips.timeout(),
         }
+    }
+
+    pub(crate) fn is_complete<T: Item>(&self, links: &mut Links<T>) -> bool {
+        links
+            .leaves()
+            .all(|leaf| links.link(leaf).has_echoed(self.began_at))
     }
 
     /// Has the leaves that have replied ask those that have not. The ask makes a leaf check its link to the hub.

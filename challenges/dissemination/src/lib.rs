@@ -352,7 +352,13 @@ impl Hub {
     fn receive<T: Item>(&mut self, arrival: &Arrival, links: &mut Links<T>) {
         let now = links.now();
         let was_direct = self.pacer.plan().direct.is_some();
-        let network = links.round_trips.network_of(links.leaves().len());
+        // The fastest replies come first, so the first measurement waits for all of them.
+        let is_early = self.pacer.measured().is_none()
+            && self
+                .roll_calls
+                .front()
+                .is_some_and(|call| !call.is_complete(links));
+        let network = links.round_trips.network().filter(|_| !is_early);
         self.pacer.update(network, now);
         if was_direct && network.is_some() && self.pacer.plan().direct.is_none() {
             // Until they hear that two hops fit, the leaves send every value to every node.

@@ -87,10 +87,9 @@ impl Plan {
             return Self::direct(available.saturating_sub(network.longest_hop()));
         }
         let max_wait = whole_wait(round);
-        // A leaf aims at a round by the arrival of the last one, so it is off by as much as a hop varies. That is
-        // half as much as a round trip does, but the samples rarely show the extremes of both hops together.
-        let aiming_error = network.spread() * 2 / 3;
+        // A leaf aims at a round by the arrival of the last one, so it is off by as much as the network varies.
         // Leaves hold nothing back if that costs more than an eighth of the round.
+        let aiming_error = network.spread();
         let can_aim = aiming_error <= round / 8;
         let round = if can_aim { round - aiming_error } else { round };
         Self {
@@ -252,7 +251,6 @@ pub(crate) struct RoundTrips {
     samples: VecDeque<(Time, Duration)>,
     /// The end of the first late round trip since the last timely one.
     late_since: Option<Time>,
-    total_count: usize,
 }
 
 impl RoundTrips {
@@ -276,7 +274,6 @@ impl RoundTrips {
             self.samples.clear();
         }
         self.late_since = None;
-        self.total_count += 1;
         self.samples.push_back((now, sample));
         while self.samples.len() > Self::MAX_COUNT
             || (self.samples.len() > Self::MIN_COUNT && self.samples[0].0 + Self::MEMORY < now)
@@ -294,15 +291,16 @@ impl RoundTrips {
         })
     }
 
-    /// Like [`RoundTrips::network`], but waits for about one sample per leaf, because the fastest come first.
-    pub(crate) fn network_of(&self, leaf_count: usize) -> Option<Network> {
-        self.network().filter(|_| self.total_count >= leaf_count)
-    }
-
     /// Returns how long a reply may take.
     pub(crate) fn timeout(&self) -> Duration {
+        // The first few samples may all have been lucky.
+        let slack = if self.samples.len() < 4 {
+            2 * SLACK
+        } else {
+            SLACK
+        };
         self.network()
-            .map_or(FIRST_TIMEOUT, |network| SLACK + network.slowest.into())
+            .map_or(FIRST_TIMEOUT, |network| slack + network.slowest.into())
     }
 
     /// Returns how much later than expected a message may arrive.

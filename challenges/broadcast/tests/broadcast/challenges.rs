@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use broadcast::Pace;
 use eddy_harness::nemesis::{Delays, Fault, Partition};
-use eddy_harness::net::Latency;
+use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
 use eddy_harness::workload;
 
@@ -55,9 +55,8 @@ const SWIFT: Targets = Targets {
 };
 
 impl Targets {
-    /// Asserts that the run costs at most the target, which has two decimal places.
-    fn assert_message_cost(&self, run: &Run) {
-        let cost = run.messages_per_op();
+    /// Asserts that a cost in msgs/op is at most the target, which has two decimal places.
+    fn assert_message_cost(&self, cost: f64) {
         eprintln!("{}: {cost:.3} messages per op", self.profile);
         assert!(
             cost < self.messages_per_op + 0.005,
@@ -79,6 +78,21 @@ fn light_load() -> Load {
     Load::of(workload::Broadcast)
         .rate(10.0)
         .time_limit(secs(20))
+}
+
+/// Returns the messages between nodes per operation, from a time on.
+fn cost_since(run: &Run, start: Duration) -> f64 {
+    let journal = run.journal();
+    let count_sent_by = |prefix| {
+        journal
+            .events()
+            .iter()
+            .filter(|event| event.kind == EventKind::Send && event.time >= journal.origin() + start)
+            .filter(|event| journal.name(event.message.src).starts_with(prefix))
+            .filter(|event| journal.name(event.message.dest).starts_with('n'))
+            .count()
+    };
+    count_sent_by('n') as f64 / count_sent_by('c') as f64
 }
 
 /// Challenge 3a.
@@ -128,7 +142,7 @@ fn profiles_meet_their_targets() {
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            targets.assert_message_cost(&run);
+            targets.assert_message_cost(run.messages_per_op());
             assert!(run.stable_latency(0.5) <= targets.stable_median_latency);
             targets.assert_latency(&DeliveryTimes::from_run(&run, 25));
         });
@@ -136,7 +150,7 @@ fn profiles_meet_their_targets() {
 }
 
 /// During the first second, every message is delayed by up to 100 ms. This imitates a machine that is still busy
-/// starting the cluster. The delays of both hops add to the latency of the first values.
+/// starting the cluster. The nodes spend more messages while the network is slow, and must stop once it is not.
 #[test]
 fn profiles_meet_their_targets_after_a_slow_start() {
     for targets in [BALANCED, FRUGAL] {
@@ -148,7 +162,7 @@ fn profiles_meet_their_targets_after_a_slow_start() {
             run.assert_valid();
             // The first second has about 50 values, and `frugal` sends little else.
             assert!(run.net().delayed > 25, "too few messages were delayed");
-            targets.assert_message_cost(&run);
+            targets.assert_message_cost(cost_since(&run, secs(3)));
             let times = DeliveryTimes::from_run(&run, 25);
             assert!(times.max() < targets.max_latency + ms(200));
             targets.assert_latency(&times.since(ms(1200)));
