@@ -8,7 +8,7 @@
 //!    them its new values ([`Stranded::search`]).
 //! 3. The best leaf that answers becomes its *partner*. All stranded leaves rank their peers alike, so they tend
 //!    to choose the same one, and form a new star around it.
-//! 4. The leaf keeps asking its partner, and in turns the hub and one more leaf ([`Stranded::take_turn`]).
+//! 4. The leaf keeps asking its partner, the other leaves one at a time, and the hub ([`Stranded::take_turn`]).
 //! 5. Once the hub answers in time, the leaf goes back to it.
 //!
 //! A partner does not know that it is one: it only answers. So there are no roles to agree on or to undo.
@@ -230,16 +230,20 @@ impl Stranded {
         self.search_count += 1;
     }
 
-    /// Asks the partner, and either the hub or the next leaf in the list. That leaf may be a better partner,
-    /// or the only link to another part of the cluster.
+    /// Asks the partner and one *guest*, the next leaf in the list. The guest may be a better partner, or the
+    /// only link to another part of the cluster. Every second turn also asks the hub.
     fn take_turn<T: Item>(&mut self, partner: Partner, links: &mut Links<T>) {
         ask(partner.node, links);
+        let later_first = links.leaves().skip(self.guest).chain(links.leaves());
+        let mut guests =
+            later_first.filter(|&leaf| leaf != partner.node && leaf != links.origin.node);
+        if let Some(guest) = guests.next() {
+            self.guest = guest;
+            ask(guest, links);
+        }
         self.turn_count += 1;
         if self.turn_count.is_multiple_of(2) {
             ask(HUB, links);
-        } else {
-            self.guest = self.guest % links.leaves().len() + 1;
-            ask(self.guest, links);
         }
     }
 

@@ -292,8 +292,8 @@ fn star_without_faults_sends_each_value_once_per_receiver() {
 #[test]
 fn idle_cluster_sends_only_heartbeats_and_backs_off_without_its_hub() {
     for_seeds(1, |seed| {
-        // In 160 s, each leaf gets 10 heartbeats, or takes 16 turns of at most four messages.
-        for (is_hub_dead, limit) in [(false, 24 * 10), (true, 24 * 16 * 4)] {
+        // In 160 s, each leaf gets 10 heartbeats, or takes 16 turns of at most five messages.
+        for (is_hub_dead, limit) in [(false, 24 * 10), (true, 24 * 16 * 5)] {
             let mut script = Script::default();
             script.write(secs(1), 1);
             if is_hub_dead {
