@@ -5,7 +5,7 @@
 //! times out within a retry leaves its [`Attempts`] to that retry. If the next call has the same
 //! request, it takes them over, and a reply to any of them completes it.
 //!
-//! Any other call in between discards them. Otherwise, a read that follows a write could get the
+//! Any other call that the retry starts in between discards them. Otherwise, a read that follows a write could get the
 //! reply to a read that preceded the write.
 
 use std::cell::Cell;

@@ -118,14 +118,12 @@ impl Watch {
         if let Some(stranded) = &self.stranded
             && !arrival.is_late
         {
-            // Any batch shows that the hub reaches us. Only an echo shows that we reach the hub too. It must be
-            // fresh, unless we have merely guessed that the hub was late.
-            let recently = if stranded.was_guess {
-                Time::ZERO
-            } else {
-                now.saturating_sub(links.round_trips.timeout())
-            };
-            if links.link(HUB).has_echoed(recently) {
+            // Any batch shows that the hub reaches us. Only an echo shows that we reach the hub too.
+            let recently = now.saturating_sub(links.round_trips.timeout());
+            let has_fresh_echo = links.link(HUB).has_echoed(recently);
+            // On a slow network, the first round trip shows that the hub was never late.
+            let was_false_alarm = stranded.was_guess && links.link(HUB).has_echoed(Time::ZERO);
+            if has_fresh_echo || was_false_alarm {
                 links.link(HUB).asked_at = None;
                 self.stranded = None;
             } else {
@@ -234,7 +232,7 @@ impl Stranded {
     /// only link to another part of the cluster. Every second turn also asks the hub.
     fn take_turn<T: Item>(&mut self, partner: Partner, links: &mut Links<T>) {
         ask(partner.node, links);
-        let later_first = links.leaves().skip(self.guest).chain(links.leaves());
+        let later_first = (self.guest + 1..links.leaves().end).chain(links.leaves());
         let mut guests =
             later_first.filter(|&leaf| leaf != partner.node && leaf != links.origin.node);
         if let Some(guest) = guests.next() {
@@ -343,7 +341,7 @@ impl RollCall {
             .all(|leaf| links.link(leaf).has_echoed(self.began_at))
     }
 
-    /// Has the leaves that have replied ask those that have not. The ask makes a leaf check its link to the hub.
+    /// Tells the leaves that replied to ask the ones that did not. The ask makes a leaf check its link to the hub.
     pub(crate) fn send_helpers<T: Item>(self, announcement: Announcement, links: &mut Links<T>) {
         let (helpers, unreached): (Vec<usize>, Vec<usize>) = links
             .leaves()

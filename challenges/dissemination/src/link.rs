@@ -82,7 +82,8 @@ pub(crate) enum Note {
     Hub(Announcement),
     /// From a leaf to the hub, with the time for which the values may wait there.
     Leaf { may_wait: Option<Millis> },
-    /// From one leaf to another, with how far the sender has read the hub's log, and whether the hub serves it.
+    /// From one leaf to another, with how far the sender has read the hub's log. An answer also says whether the hub
+    /// serves its sender.
     Peer { hub_cursor: Cursor, is_served: bool },
 }
 
@@ -205,7 +206,7 @@ impl Link {
     }
 
     /// Returns whether the peer is known to have an entry without being sent it.
-    fn holds<T>(&self, entry: &Entry<T>) -> bool {
+    fn peer_has<T>(&self, entry: &Entry<T>) -> bool {
         entry.holder.is_some() && entry.holder == self.peer_log
     }
 }
@@ -309,7 +310,7 @@ impl<T: Item> Links<T> {
     pub(crate) fn has_news_for_hub(&mut self) -> bool {
         let sent = self.link(HUB).ours.sent;
         let hub = &self.links[&HUB];
-        self.log.after(sent).any(|(_, entry)| !hub.holds(entry))
+        self.log.after(sent).any(|(_, entry)| !hub.peer_has(entry))
     }
 
     /// Sends the entries since the last batch, in as many messages as that takes.
@@ -358,6 +359,16 @@ impl<T: Item> Links<T> {
         }
     }
 
+    /// Sends a leaf the newest values out of turn, so that they do not wait behind a long backlog.
+    fn send_newest(&self, peer: usize) {
+        let newest = self.log.values().rev().take(MAX_VALUES / 4);
+        let gossip = Gossip {
+            values: newest.collect(),
+            head: None,
+        };
+        self.cx.send(&self.cx.nodes()[peer], &gossip);
+    }
+
     /// Sends one batch, with the entries after position `start`.
     fn send(&mut self, peer: usize, kind: Kind, start: u64, after: Cursor, note: Note) {
         let now = self.now();
@@ -365,7 +376,7 @@ impl<T: Item> Links<T> {
         let mut entries = self
             .log
             .after(start)
-            .filter(|(_, entry)| !link.holds(entry));
+            .filter(|(_, entry)| !link.peer_has(entry));
         let values = entries
             .by_ref()
             .take(MAX_VALUES)
@@ -376,6 +387,7 @@ impl<T: Item> Links<T> {
         drop(entries);
         link.ours.sent = link.ours.sent.max(end);
 
+        let is_between_leaves = matches!(note, Note::Peer { .. });
         let head = Head {
             kind,
             after,
@@ -389,6 +401,9 @@ impl<T: Item> Links<T> {
         let head = Some(Box::new(head));
         self.cx
             .send(&self.cx.nodes()[peer], &Gossip::<&T> { values, head });
+        if is_between_leaves && first_left_out.is_some() {
+            self.send_newest(peer);
+        }
     }
 
     /// Adds a message's values to the log, and returns the new ones. If the message is a batch, also moves the
@@ -482,7 +497,12 @@ impl<T: Item> Links<T> {
         let now = self.now();
         let sent_at = Duration::from_millis(clock).min(now);
         let round_trip = (now - sent_at).saturating_sub(held.into());
-        let is_timely = self.round_trips.add(round_trip, now);
+        // A peer repeats its echo until we send again. One slow message must not count many times.
+        let is_timely = if self.link(arrival.peer).has_echoed(sent_at) {
+            round_trip <= self.round_trips.timeout()
+        } else {
+            self.round_trips.add(round_trip, now)
+        };
         arrival.is_late = !is_timely;
 
         let link = self.link(arrival.peer);
@@ -499,7 +519,10 @@ impl<T: Item> Links<T> {
         let hub = &self.links[&HUB];
         let last = self.checkpoints.back().copied();
         let shared = hub.ours.acked.max(last.unwrap_or_default().own_position);
-        let first_unshared = self.log.after(shared).find(|(_, entry)| !hub.holds(entry));
+        let first_unshared = self
+            .log
+            .after(shared)
+            .find(|(_, entry)| !hub.peer_has(entry));
         let checkpoint = Checkpoint {
             hub_position: hub.theirs.received,
             own_position: first_unshared.map_or(self.log.end(), |(position, _)| position - 1),
@@ -521,7 +544,7 @@ impl<T: Item> Links<T> {
             .map_or(self.cursor(0), |(log, last)| Cursor(log, last.hub_position))
     }
 
-    /// Returns the last checkpoint that holds for a peer which has read the hub's log up to a cursor.
+    /// Returns the last checkpoint that applies to a peer which has read the hub's log up to a cursor.
     fn find_checkpoint(&self, Cursor(log, position): Cursor) -> Option<Checkpoint> {
         let is_same_hub = log == self.hub_cursor().0;
         self.checkpoints

@@ -110,7 +110,7 @@ impl<T: Item> Log<T> {
         self.end
     }
 
-    pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
+    pub(crate) fn values(&self) -> impl DoubleEndedIterator<Item = &T> {
         self.entries.values().map(|entry| &entry.value)
     }
 

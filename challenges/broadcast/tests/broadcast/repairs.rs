@@ -254,6 +254,23 @@ fn failover_is_as_fast_and_as_cheap_with_ten_times_the_history() {
     });
 }
 
+/// The leaves have lost their checkpoints with the old hub, and have none with the new one yet.
+#[test]
+fn new_value_bypasses_the_history_if_the_hub_dies_right_after_a_restart() {
+    for_seeds(1, |seed| {
+        let mut script = history(10_000);
+        script.replace(secs(5), 0);
+        script.write(secs(5), 0);
+        script.kill(ms(5150), 0);
+        script.write(ms(5200), 2);
+        let run = script.run(seed, 5, Pace::BALANCED, secs(15));
+        let max = DeliveryTimes::excluding_nodes(&run, 5, &[0])
+            .since(secs(5))
+            .max();
+        assert!(max <= secs(2), "{max:?}");
+    });
+}
+
 #[test]
 fn backlog_travels_in_bounded_messages_at_one_per_round_trip() {
     for_seeds(1, |seed| {

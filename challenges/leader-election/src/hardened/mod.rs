@@ -1,6 +1,7 @@
 //! The hardened solution: a majority elects a leader. The leader holds a *lease*, which expires after a fixed time.
 //!
-//! A leader claims leadership only while its lease is valid according to its own monotonic clock. Until the lease
+//! A leader claims leadership only while its lease is valid according to its own monotonic clock. On a network that is
+//! too slow for that, it waits until a quorum has acknowledged a renewal that it sent after the request. Until the lease
 //! expires, a majority of the nodes refuses to vote for another node. The only assumption is that the rates of the
 //! nodes' monotonic clocks differ by at most 1% ([`timing::CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
@@ -93,7 +94,7 @@ impl Node for Lease {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match request {
-            // There must be no `.await` between the lookup and the reply, because a lease could expire in the meantime.
+            // Nothing may wait after `leader` returns, because a lease could expire in the meantime.
             Request::Leader => {
                 let (leader, term) = self
                     .leader()

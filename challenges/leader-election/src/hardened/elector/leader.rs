@@ -77,8 +77,8 @@ impl Elector {
         matches!(self.role, Role::Leader(_)) && !self.slack().is_zero()
     }
 
-    /// Returns this node and its term if a quorum has acknowledged a renewal that was sent after `time`. No successor had
-    /// been elected at that time then, whether or not the lease is valid.
+    /// Returns this node and its term if a quorum has acknowledged a renewal that was sent after `time`. In that case, no
+    /// successor had been elected by `time`, whether or not the lease is valid.
     pub(crate) fn confirmed_leader(&self, time: Duration) -> Option<(NodeId, Term)> {
         let Role::Leader(leader) = &self.role else {
             return None;
