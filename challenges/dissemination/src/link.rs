@@ -497,8 +497,8 @@ impl<T: Item> Links<T> {
         let now = self.now();
         let sent_at = Duration::from_millis(clock).min(now);
         let round_trip = (now - sent_at).saturating_sub(held.into());
-        // A peer repeats its echo until we send again. One slow message must not count many times.
-        let is_timely = if self.link(arrival.peer).has_echoed(sent_at) {
+        // The hub repeats its echo in every round until we send again. One slow message must not count many times.
+        let is_timely = if arrival.peer == HUB && self.link(HUB).has_echoed(sent_at) {
             round_trip <= self.round_trips.timeout()
         } else {
             self.round_trips.add(round_trip, now)

@@ -283,11 +283,16 @@ impl RoundTrips {
         true
     }
 
+    /// Returns the range of the samples. The fewer there are, the more it is widened.
     pub(crate) fn network(&self) -> Option<Network> {
         let lengths = self.samples.iter().map(|&(_, length)| length);
+        let fastest = lengths.clone().min()?;
+        let slowest = lengths.max()?;
+        let count = self.samples.len() as u32;
+        let doubt = (slowest - fastest) * (Self::MAX_COUNT as u32 - count) / (4 * count);
         Some(Network {
-            fastest: lengths.clone().min()?.into(),
-            slowest: lengths.max()?.into(),
+            fastest: fastest.into(),
+            slowest: (slowest + doubt).into(),
         })
     }
 
