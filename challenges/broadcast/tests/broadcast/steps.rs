@@ -116,7 +116,7 @@ fn timed_batches_save_messages_and_take_at_most_two_rounds_and_two_hops() {
 fn clusters_halve_the_load_of_the_busiest_node_and_add_latency() {
     for_seeds(1, |seed| {
         let [simple, clusters] = [Strategy::Simple, Strategy::Clusters].map(|step| {
-            cluster(seed, 100, step)
+            cluster(seed, 49, step)
                 .record_all_messages()
                 .run(load().time_limit(secs(5)))
         });
