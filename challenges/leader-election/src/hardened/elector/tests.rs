@@ -31,24 +31,30 @@ fn elector(position: usize, term_and_vote: (Term, Option<NodeId>), now: Duration
 
 /// Delivers messages without delay until none are left. Drops the messages to and from `isolated_node`.
 fn deliver_all(electors: &mut [Elector; 3], now: Duration, isolated_node: Option<usize>) {
-    loop {
-        let mut outbox = Vec::new();
-        for (from, elector) in electors.iter_mut().enumerate() {
-            let messages = elector.output().messages.into_iter();
-            outbox.extend(messages.map(|(to, packet)| (from, to, packet)));
-        }
-        if outbox.is_empty() {
-            return;
-        }
-        for (from, to, packet) in outbox {
-            let dest = (0..3)
-                .find(|&position| node(position) == to)
-                .expect("the destination is one of the three nodes");
-            if isolated_node != Some(from) && isolated_node != Some(dest) {
-                electors[dest].step(now, &node(from), packet);
-            }
+    while deliver_one_hop(electors, now, isolated_node) {}
+}
+
+/// Delivers the messages that are pending, but not the replies to them. Returns whether there were any.
+fn deliver_one_hop(
+    electors: &mut [Elector; 3],
+    now: Duration,
+    isolated_node: Option<usize>,
+) -> bool {
+    let mut outbox = Vec::new();
+    for (from, elector) in electors.iter_mut().enumerate() {
+        let messages = elector.output().messages.into_iter();
+        outbox.extend(messages.map(|(to, packet)| (from, to, packet)));
+    }
+    let has_messages = !outbox.is_empty();
+    for (from, to, packet) in outbox {
+        let dest = (0..3)
+            .find(|&position| node(position) == to)
+            .expect("the destination is one of the three nodes");
+        if isolated_node != Some(from) && isolated_node != Some(dest) {
+            electors[dest].step(now, &node(from), packet);
         }
     }
+    has_messages
 }
 
 /// Creates three nodes, and elects `n0` at 1000 ms. The lease and the voters' promises start at that time.
@@ -193,15 +199,19 @@ fn isolated_leader_resigns_and_is_replaced() {
 fn slow_leader_is_confirmed_only_by_a_renewal_after_the_request() {
     let mut electors = [0, 1, 2].map(|position| elector(position, (0, None), ms(0)));
     electors[0].tick(ms(1000));
-    deliver_all(&mut electors, ms(3000), None);
+    // The pre-vote, the vote and the first renewal take one round trip each.
+    for second in 2..=7 {
+        deliver_one_hop(&mut electors, ms(1000 * second), None);
+    }
     let leader = &mut electors[0];
-    assert_eq!(leader.leader(ms(5500)), None, "the lease has ended");
-    assert_eq!(leader.confirmed_leader(ms(5500)), None);
+    assert_eq!(leader.leader(ms(7000)), None, "the lease has ended");
+    assert_eq!(leader.confirmed_leader(ms(7000)), None);
 
-    leader.tick(ms(5600));
-    deliver_all(&mut electors, ms(7600), None);
-    assert_eq!(electors[0].confirmed_leader(ms(5500)), Some((node(0), 1)));
-    assert_eq!(electors[0].confirmed_leader(ms(5600)), None);
+    leader.tick(ms(7100));
+    deliver_one_hop(&mut electors, ms(8100), None);
+    deliver_one_hop(&mut electors, ms(9100), None);
+    assert_eq!(electors[0].confirmed_leader(ms(7000)), Some((node(0), 1)));
+    assert_eq!(electors[0].confirmed_leader(ms(7100)), None);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests which runs are compared, and what the comparison finds.
 
 mod calibration;
+mod star;
 
 use std::time::Duration;
 
@@ -136,10 +137,8 @@ fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
 #[test]
 fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
     let builds = [350, 300].map(|round_ms| {
-        let pace = Pace::Rounds(Duration::from_millis(round_ms));
-        simulate_build("3d", 10, round_ms, move |cx| {
-            Strategy::Hardened.node(cx, pace)
-        })
+        let round = Duration::from_millis(round_ms);
+        simulate_build("3d", 20, round_ms, move |_| star::Star::new(round))
     });
     assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);
 }
