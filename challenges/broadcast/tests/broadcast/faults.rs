@@ -37,9 +37,11 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                 let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));
                 assert!(catch_up_time < limit, "{kind:?}: {catch_up_time:?}");
-                // After catching up, the cluster keeps its promise again.
+                // After catching up, the cluster delivers as fast as before the partition. The bound is one round, plus
+                // two hops of 100 ms, plus 15 ms. A round is the promise, less those hops and a margin of 40 ms.
+                let round = promise - ms(240);
                 let max_latency = times.since(secs(12) + limit).max();
-                assert!(max_latency <= promise, "{kind:?}: {max_latency:?}");
+                assert!(max_latency < round + ms(215), "{kind:?}: {max_latency:?}");
                 // One-way partitions are exempt from this check. Such a partition may cut only an unused link between
                 // two leaves, and then it drops no messages.
                 let has_drops_or_is_exempt = run.net().dropped > 0 || kind == PartitionKind::OneWay;

@@ -144,7 +144,7 @@ fn promise_holds_on_a_network_whose_latency_varies() {
         (25, 600, Latency::uniform(ms(100)), 4.0),
         (25, 1700, Latency::uniform(ms(100)), 1.0),
         (25, 330, Latency::uniform(ms(100)), 13.0),
-        (5, 900, Latency::uniform(ms(100)), 0.8),
+        (5, 900, Latency::uniform(ms(100)), 0.6),
     ];
     for_seeds(2, |seed| {
         for (node_count, promise_ms, latency, max_cost) in cases {
