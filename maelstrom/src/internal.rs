@@ -1,12 +1,12 @@
 //! Internal items that are public only for Eddy's own benchmarks and tests. These items may change without notice, so
 //! other crates should not use them.
 
-pub use crate::report::write;
+pub use crate::report::write_pages;
 pub use crate::results::{Reference, ReferenceRun, ScaledReference};
 pub use crate::scheduler::{are_correct_in_process, failed_partition_run, reference_runs};
 pub use crate::views::tuning::broadcast_lesson_chart;
+pub use eddy_harness::analysis::run::PendingRun;
 pub use eddy_harness::cluster::host::{Cancellation, Command, ProcessHost, TimerScale};
 pub use eddy_harness::net::{MessageLog, Recording};
 pub use eddy_harness::run::observer::NoopObserver;
 pub use eddy_harness::run::phases::{Outcome, Plan, run};
-pub use eddy_harness::run::store::RunSummary;

@@ -21,9 +21,9 @@ use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::history::History;
 use crate::net::Fate;
-use crate::stored::read_messages;
 use crate::table::LINE_WIDTH;
 use crate::views::messages::{Entry, delivery_status, micros_to_secs};
+use eddy_harness::analysis::run::read_messages;
 
 #[derive(Args, Clone)]
 pub(super) struct MessagesOptions {

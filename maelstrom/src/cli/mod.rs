@@ -33,6 +33,7 @@ use crate::exit::{EXIT_CRASH, EXIT_USAGE, UsageError, usage_error};
 use crate::run::{as_maelstrom, console, housekeeping};
 use crate::session::Session;
 use crate::spec::args::{with_workload_options, workload_option_values};
+use crate::spec::set_own_program_name;
 use eddy_harness::tools::stderr::eprint_line;
 use eddy_harness::tools::terminal;
 
@@ -129,6 +130,9 @@ impl Workbench {
     /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
     pub fn main(self) -> ExitCode {
         let arguments: Vec<OsString> = std::env::args_os().collect();
+        if let Some(name) = arguments.first() {
+            set_own_program_name(name.to_string_lossy().into_owned());
+        }
         eddy_harness::tools::screen::follow_terminal(crate::spec::own_program_name());
         // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
         let is_named_maelstrom = arguments

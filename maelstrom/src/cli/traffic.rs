@@ -19,8 +19,9 @@ use crate::Workbench;
 use crate::check::{Timeouts, Verdict};
 use crate::history::History;
 use crate::results::{Destination, MachineLoad};
-use crate::stored::{StoredRun, read_messages};
+use crate::stored::StoredRun;
 use crate::views::traffic::Report;
+use eddy_harness::analysis::run::read_messages;
 
 const EXAMPLES: &str = "\
 Example:

@@ -3,12 +3,11 @@
 
 use std::fs;
 
-use anyhow::{Context, Result, anyhow};
-use eddy_harness::run::store::{RunDirectory, RunState, RunSummary};
+use anyhow::{Context, Result};
+use eddy_harness::run::store::RunDirectory;
 
 use super::write_pages;
-use crate::stored::{Analysis, read_record};
-use crate::workload::Workload;
+use crate::simulation::Run;
 
 /// Both Maelstrom and Eddy write files with these names. To avoid overwriting Maelstrom's files, Eddy first renames
 /// them by adding the prefix `maelstrom-`.
@@ -18,36 +17,25 @@ const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 ///
 /// # Errors
 ///
-/// Returns an error if Maelstrom's files cannot be renamed, or if the run's record (its stored options) cannot be read.
-/// In either case, no page is written.
+/// Returns an error if Maelstrom's files cannot be renamed. No page is then written.
 pub(crate) fn write_maelstrom_report(
-    run: &RunDirectory,
-    workload: &dyn Workload,
-    mut analysis: Analysis,
+    directory: &RunDirectory,
+    mut run: Run,
 ) -> Result<Vec<String>> {
     for name in CONFLICTING_FILE_NAMES
         .into_iter()
-        .filter(|name| run.file(name).exists())
+        .filter(|name| directory.file(name).exists())
     {
-        let new_path = run.file(&format!("maelstrom-{name}"));
-        fs::rename(run.file(name), &new_path).with_context(|| new_path.display().to_string())?;
+        let new_path = directory.file(&format!("maelstrom-{name}"));
+        fs::rename(directory.file(name), &new_path)
+            .with_context(|| new_path.display().to_string())?;
     }
-    let record = read_record(run)?.unwrap_or_default();
-    let mut description = record.description.clone();
-    if let Some(disagreement) = &analysis.disagreement {
-        description += &format!(". This page shows Eddy's check of the history. {disagreement}");
+    if let Some(disagreement) = run.disagreement() {
+        let description = run.description();
+        run.set_description(format!(
+            "{description}. This page shows Eddy's check of the history. {disagreement}"
+        ));
     }
-    let failure = match run.state() {
-        RunState::Aborted(reason) => Some(anyhow!(reason)),
-        _ => None,
-    };
-    let summary = RunSummary {
-        description: &description,
-        failure: failure.as_ref(),
-        warnings: &analysis.warnings,
-        ..RunSummary::of(workload, &record, &analysis.history)
-    };
-    let results = failure.is_none().then_some(&mut analysis.results);
-    let problems = write_pages(run.path(), &summary, &analysis.trace, results, &[]);
-    Ok([analysis.problems, problems].concat())
+    run.draw(directory, write_pages, &[]);
+    Ok(run.problems)
 }

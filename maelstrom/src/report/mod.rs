@@ -52,7 +52,7 @@ pub(crate) use builds::{
 pub(crate) use compare::Comparison;
 use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::cluster::trace::{FaultInterval, Phase, fault_intervals};
-use eddy_harness::run::store::{NET_JOURNAL, RunDirectory, RunSummary};
+use eddy_harness::run::store::{NET_JOURNAL, RunDirectory};
 use eddy_inspect::recording::Recording;
 pub(crate) use index::update_answer;
 pub(crate) use maelstrom::write_maelstrom_report;
@@ -60,15 +60,15 @@ pub(crate) use messages::render_player_page;
 
 use self::latency::Timings;
 use self::links::Links;
-use crate::check::{Finding, Results};
+use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
-use crate::stored::read_trace;
-use eddy_harness::analysis::evaluation::RunTrace;
+use crate::simulation::Run;
+use eddy_harness::analysis::run::RunTrace;
 
 /// The data from which all pages of a run are rendered.
 struct PageInputs<'a> {
-    summary: &'a RunSummary<'a>,
+    run: &'a Run,
     faults: Vec<FaultInterval>,
     /// The phases after the history.
     phases: &'a [Phase],
@@ -83,56 +83,41 @@ struct PageInputs<'a> {
 /// # Errors
 ///
 /// Returns an error if the directory cannot be created or a file cannot be written.
-pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
-    run.store(root, &run.metadata(None), Some(write_pages))
+pub fn write_report(run: &Run, root: &Path) -> Result<std::path::PathBuf> {
+    run.store(root, run.metadata(None), Some(write_pages))
 }
 
-/// Writes all reports of a run into a directory, and records in `results` whether each report was written. Returns a
-/// warning for each report that could not be written.
-pub fn write(
-    directory: &Path,
-    summary: &RunSummary<'_>,
-    mut results: Option<&mut Results>,
-) -> Vec<String> {
-    let mut warnings = Vec::new();
-    let trace = read_trace(directory, summary, &mut warnings);
-    if let Some(results) = results.as_deref_mut() {
-        trace.explain_with_paths(summary, results);
-    }
-    warnings.extend(write_pages(directory, summary, &trace, results, &[]));
-    warnings
-}
-
-/// Writes the pages and plots of a run, and returns a warning for each problem. [Explain](RunTrace::explain) the run
-/// first, or use [`write`], which does both.
+/// Writes the pages and plots of a run that has been explained, records in its results whether each was written, and returns
+/// a warning for each problem.
 ///
 /// `pending_files` names files that the caller is still writing. The pages link to those files even if they do not
 /// exist yet.
-pub(crate) fn write_pages(
-    directory: &Path,
-    summary: &RunSummary<'_>,
-    trace: &RunTrace,
-    mut results: Option<&mut Results>,
-    pending_files: &[&str],
-) -> Vec<String> {
-    let messages = trace.messages.as_ref();
+pub fn write_pages(directory: &Path, run: &mut Run, pending_files: &[&str]) -> Vec<String> {
+    let trace = run.load_trace();
     let mut warnings = Vec::new();
-    // `NET_JOURNAL` is the directory in which Maelstrom records messages, so it exists only if Maelstrom ran the test.
-    // In that case, Maelstrom has already written the results and the files that describe each anomaly in detail.
-    let is_maelstrom_run = directory.join(NET_JOURNAL).is_dir();
-    let links = Links::new(summary.history, messages);
-    let all_contradictions = results
-        .as_deref()
-        .map_or_else(Vec::new, contradictions::from_results);
-    let explanation = results.as_deref().and_then(Results::diagnosis);
+    let [latency_error, rate_error, timeline_error] =
+        write_files(directory, run, &trace, pending_files, &mut warnings);
+    record_report_status(run.results_mut(), latency_error, rate_error, timeline_error);
+    warnings
+}
+
+/// Writes the pages and plots. Returns why the latency plots, the plot of the rate and the timeline are missing, if they
+/// are.
+fn write_files(
+    directory: &Path,
+    run: &Run,
+    trace: &RunTrace,
+    pending_files: &[&str],
+    warnings: &mut Vec<String>,
+) -> [Option<String>; 3] {
+    let messages = trace.messages.as_ref();
+    let (workload, history) = (run.decoder(), run.history());
     let inputs = PageInputs {
-        summary,
-        faults: fault_intervals(summary.history),
+        run,
+        faults: fault_intervals(history),
         phases: &trace.recovery.phases,
-        links,
-        anomalies: results
-            .as_deref()
-            .map_or_else(Vec::new, anomalous_operations),
+        links: Links::new(history, messages),
+        anomalies: anomalous_operations(run.results()),
     };
 
     // For a large run, the timeline, the plots and the player (`messages.html`) each take seconds to render, so split
@@ -144,9 +129,6 @@ pub(crate) fn write_pages(
             anomalies,
             ..
         } = &inputs;
-        let RunSummary {
-            workload, history, ..
-        } = *summary;
         let operations_thread = scope.spawn(move || {
             let timeline = timeline::render_page(workload, history, faults, anomalies, links);
             let write_result = write_file(directory, "timeline.html", &timeline);
@@ -154,17 +136,15 @@ pub(crate) fn write_pages(
             drop(timeline);
             (write_result, draw_plots(history, faults))
         });
-        let player_result =
-            write_player(directory, summary, trace, explanation, &all_contradictions);
+        let player_result = write_player(directory, run, trace);
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
         (timeline_result, player_result, plots)
     });
 
-    let timeline_error = warn_on_write_error(&mut warnings, timeline_result);
-    warn_on_write_error(&mut warnings, player_result);
-    let mut write_or_warn = |name: &str, text: &str| {
-        warn_on_write_error(&mut warnings, write_file(directory, name, text))
-    };
+    let timeline_error = warn_on_write_error(warnings, timeline_result);
+    warn_on_write_error(warnings, player_result);
+    let mut write_or_warn =
+        |name: &str, text: &str| warn_on_write_error(warnings, write_file(directory, name, text));
     if let Some(table) = messages {
         write_or_warn("messages.svg", &lamport::draw_diagram(table));
     }
@@ -176,25 +156,23 @@ pub(crate) fn write_pages(
     write_or_warn("anomalies.html", &glossary);
 
     let mut pending_files = pending_files.to_vec();
-    if let Some(results) = results.as_deref_mut() {
-        let latency_error = raw_latency_error.or(quantiles_error);
-        record_report_status(results, latency_error, rate_error, timeline_error);
-        if !is_maelstrom_run {
-            let details_result = details::write(directory, summary.history, results);
-            warn_on_write_error(&mut warnings, details_result);
-            // These files are written last, because they record whether the reports were written.
-            pending_files.extend(["results.edn", "results.json"]);
-        }
+    // Only a run of Maelstrom has this directory. Maelstrom has then written the results and the files that describe each
+    // anomaly in detail.
+    if !directory.join(NET_JOURNAL).is_dir() {
+        warn_on_write_error(warnings, details::write(directory, history, run.results()));
+        // These files are written last, because they record whether the reports were written.
+        pending_files.push("results.json");
+        pending_files.extend(run.abort_cause().is_none().then_some("results.edn"));
     }
-    let index_result = write_index(
-        directory,
-        &inputs,
-        &plots,
-        results.as_deref(),
-        &pending_files,
+    warn_on_write_error(
+        warnings,
+        write_index(directory, &inputs, &plots, &pending_files),
     );
-    warn_on_write_error(&mut warnings, index_result);
-    warnings
+    [
+        raw_latency_error.or(quantiles_error),
+        rate_error,
+        timeline_error,
+    ]
 }
 
 /// Draws the plots of raw latencies, latency quantiles and the rate, in that order.
@@ -208,35 +186,30 @@ fn draw_plots(history: &History, faults: &[FaultInterval]) -> [String; 3] {
 }
 
 /// Writes the player, `messages.html`, if the run's messages were recorded.
-fn write_player(
-    directory: &Path,
-    summary: &RunSummary<'_>,
-    trace: &RunTrace,
-    explanation: Option<&Explanation>,
-    contradictions: &[Finding],
-) -> Result<()> {
+fn write_player(directory: &Path, run: &Run, trace: &RunTrace) -> Result<()> {
     let Some(messages) = &trace.messages else {
         return Ok(());
     };
     // The player also shows the phases after the history, if there are any.
     let all_phases = trace
         .all_messages()
-        .map(|table| (trace.recovery.continue_history(summary.history), table));
+        .map(|table| (trace.recovery.continue_history(run.history()), table));
     let (history, table) = match &all_phases {
         Some((history, table)) => (history, table),
-        None => (summary.history, messages),
+        None => (run.history(), messages),
     };
     let log = trace.recovery.mark_phases(trace.log.clone());
+    let contradictions = contradictions::from_results(run.results());
     let recording = Recording::new(
-        summary.workload,
+        run.decoder(),
         history,
         table,
-        explanation,
-        contradictions,
+        run.results().diagnosis(),
+        &contradictions,
     )
     .with_states(&trace.states)
     .with_log(&log, nodes_with_logs(directory));
-    let page = messages::render_page(summary.workload.name(), &recording);
+    let page = messages::render_page(run.workload(), &recording);
     write_file(directory, "messages.html", &page)
 }
 
@@ -245,18 +218,11 @@ fn write_index(
     directory: &Path,
     inputs: &PageInputs<'_>,
     plots: &[String; 3],
-    results: Option<&Results>,
     pending_files: &[&str],
 ) -> Result<()> {
     let mut files = file_names(directory)?;
     files.extend(pending_files.iter().map(|&name| name.to_owned()));
-    let page = index::render_page(
-        &RunDirectory::open(directory),
-        inputs,
-        plots,
-        results,
-        &files,
-    );
+    let page = index::render_page(&RunDirectory::open(directory), inputs, plots, &files);
     write_file(directory, "index.html", &page)
 }
 

@@ -39,6 +39,16 @@ impl Assessment {
                 ),
             });
         }
+        let spoiled_run = runs.iter().find(|run| run.ending().blames_harness());
+        if let Some(spoiled_run) = spoiled_run {
+            // Its metrics are not the program's, but another run may miss a limit by itself.
+            let mut others = runs.to_vec();
+            others.retain(|run| !run.ending().blames_harness());
+            return match Assessment::from_runs(suite, &others) {
+                failure @ Assessment::NotSolved(_) if !others.is_empty() => failure,
+                _ => Assessment::Inconclusive(spoiled_run.reason()),
+            };
+        }
         let misses = missed_targets(runs, &suite.limits, "Fly.io's limit");
         if is_slow_only_due_to_overload(suite, runs) {
             return Assessment::Inconclusive(misses.join("; "));
@@ -212,10 +222,54 @@ mod tests {
             (WarningKind::PossiblyStuck, "inconclusive"),
             (WarningKind::Deadlock, "inconclusive"),
             (WarningKind::LostStartRace, "inconclusive"),
+            (WarningKind::MutedNode, "inconclusive"),
+            (WarningKind::FullDisk, "inconclusive"),
         ] {
             let result = result_with_warnings([None, Some(kind)]);
             assert_eq!(result.assessment().name(), expected, "{kind}");
         }
+    }
+
+    #[test]
+    fn run_that_the_harness_spoiled_misses_no_limit() {
+        for (msgs_per_op, expected) in [([1.0, 31.0], "inconclusive"), ([31.0, 1.0], "not solved")]
+        {
+            let mut result = result_with_warnings([None, Some(WarningKind::MutedNode)]);
+            for (run, value) in result.runs.iter_mut().zip(msgs_per_op) {
+                let metrics = run.metrics.as_mut().unwrap();
+                metrics.values.insert(Metric::MsgsPerOp, value);
+            }
+            assert_eq!(result.assessment().name(), expected);
+        }
+    }
+
+    #[test]
+    fn bug_with_partitions_is_the_headline_and_the_missed_limit_follows() {
+        let mut result = SuiteResult::example_3d(&[31.0]);
+        let with_partitions = result_with_warnings([Some(WarningKind::TwoLeaders), None]);
+        result.with_partitions = Some(Box::new(with_partitions));
+        let assessment = result.assessment();
+        let (bug, limit) = assessment
+            .reason()
+            .unwrap()
+            .split_once(" It also missed a limit: ")
+            .unwrap();
+        assert!(bug.ends_with("n0 did something."), "{bug}");
+        assert!(limit.starts_with("msgs/op is 31"), "{limit}");
+    }
+
+    #[test]
+    fn run_that_fails_in_another_way_is_mentioned() {
+        use WarningKind::{DirtyWrite, TwoLeaders};
+        let other_bugs =
+            |kinds: [WarningKind; 2]| result_with_warnings(kinds.map(Some)).other_bugs();
+        assert_eq!(other_bugs([TwoLeaders, TwoLeaders]), [""; 0]);
+        assert_eq!(
+            other_bugs([TwoLeaders, DirtyWrite]),
+            [
+                "Another run failed in another way. Valid, but a warning proves a bug: n0 did something."
+            ]
+        );
     }
 
     #[test]

@@ -28,7 +28,7 @@ mod warnings;
 
 pub(crate) use assessment::{Assessment, reported_verdict};
 pub(crate) use bench::Bench;
-pub(crate) use bytes::{BYTES_KEY, MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
+pub(crate) use bytes::{MISSING_BYTES_NOTE, bytes_per_op};
 pub use curve::ScaledReference;
 pub(crate) use eddy_harness::run::metrics::{Metric, Metrics};
 pub(crate) use eddy_inspect::metrics::{
@@ -43,7 +43,7 @@ pub(crate) use load_meter::LoadMeter;
 pub(crate) use published::{Figure, Published};
 pub use reference::{Reference, ReferenceRun};
 pub(crate) use refusals::Refusals;
-pub(crate) use run::{CheckedRun, Origin, RunResult, evidence_lines, is_fatal_to_all_runs};
+pub(crate) use run::{Counts, Origin, RunResult, evidence_lines};
 pub(crate) use slowest_value::{Destination, SlowestValue};
 pub(crate) use status::SuiteStatus;
 pub(crate) use suite::{SuiteResult, low_rate};

@@ -15,6 +15,7 @@
 //! If a run falls more than 10% short of the requested rate, and by more than chance explains, a note shows both rates.
 //! Nodes that send in rounds then need more messages per operation, so compare msgs/op only at the same rate.
 
+use std::collections::BTreeSet;
 use std::slice;
 use std::time::Duration;
 
@@ -103,7 +104,18 @@ impl SuiteResult {
         };
         match part.assessment() {
             Assessment::Solved => Assessment::Solved,
-            Assessment::NotSolved(reason) => Assessment::NotSolved(introduce("failed", reason)),
+            Assessment::NotSolved(reason) => {
+                let bug = introduce("failed", reason);
+                Assessment::NotSolved(match self.assessment_of_own_runs() {
+                    Assessment::NotSolved(misses) => {
+                        format!(
+                            "{}. It also missed a limit: {misses}",
+                            bug.trim_end_matches('.')
+                        )
+                    }
+                    _ => bug,
+                })
+            }
             Assessment::Inconclusive(reason) => {
                 Assessment::Inconclusive(introduce("is inconclusive", reason))
             }
@@ -122,9 +134,32 @@ impl SuiteResult {
         decides.then_some(part)
     }
 
-    /// Returns whether the suite is not solved, whatever a run with partitions may show.
-    pub(crate) fn fails_in_own_runs(&self) -> bool {
-        matches!(self.assessment_of_own_runs(), Assessment::NotSolved(_))
+    /// Returns a sentence for each failed run whose bug is of another kind than that in the assessment, and than those in
+    /// the sentences before it.
+    pub(crate) fn other_bugs(&self) -> Vec<String> {
+        let own_runs = self.runs.iter().map(|run| (run, ""));
+        let partition_runs = self
+            .partition_runs()
+            .iter()
+            .map(|run| (run, " with --nemesis partition"));
+        let mut seen_kinds = BTreeSet::new();
+        let mut sentences = Vec::new();
+        for (run, options) in own_runs.chain(partition_runs) {
+            let Some(reason) = run.bug_reason() else {
+                continue;
+            };
+            let kinds = run.failure_kinds();
+            if !seen_kinds.is_empty() && kinds.is_disjoint(&seen_kinds) {
+                let name = run
+                    .origin
+                    .seed
+                    .map_or("Another run".to_owned(), |seed| format!("Seed {seed}"));
+                let reason = reason.trim_end_matches('.');
+                sentences.push(format!("{name}{options} failed in another way. {reason}."));
+            }
+            seen_kinds.extend(kinds);
+        }
+        sentences
     }
 
     /// Returns the result whose runs explain the assessment.
@@ -185,9 +220,10 @@ impl SuiteResult {
         !self.decisive_part().runs.iter().any(RunResult::has_bug)
     }
 
-    /// Returns the total virtual time of the runs. Only runs that were simulated in memory are counted.
+    /// Returns the total virtual time of the runs. Runs in real time have none.
     pub(crate) fn virtual_time(&self) -> Duration {
-        self.runs.iter().map(|run| run.counts.virtual_time).sum()
+        let simulated_runs = self.runs.iter().filter(|_| self.bench == Bench::Simulated);
+        simulated_runs.map(|run| run.counts.virtual_time).sum()
     }
 
     /// Returns the worst value of a metric in any run.
@@ -469,7 +505,9 @@ impl SuiteResult {
             self.rate_caveat(),
             self.slow_repair_caveat(),
         ];
-        caveats.into_iter().flatten()
+        self.other_bugs()
+            .into_iter()
+            .chain(caveats.into_iter().flatten())
     }
 
     fn has_problem_besides_unanswered_requests(&self) -> bool {

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::as_maelstrom::{self, format_conclusion, timestamp};
-use crate::check::Results;
 use crate::history::{Kind, Operation};
 use crate::results::RunResult;
+use crate::simulation::Run;
 use crate::spec::Verbosity;
 use anyhow::Result;
 use eddy_harness::cluster::trace::Faults;
@@ -161,13 +161,25 @@ impl Console {
         }
     }
 
-    /// Writes the results and the verdict to the log.
-    pub(super) fn log_conclusion(&mut self, results: &Results, run: &RunResult) {
-        self.log("INFO", &format_conclusion(results, run));
+    /// Writes the results and the verdict to the log, or else why the run aborted.
+    pub(super) fn log_conclusion(&self, run: &Run) {
+        if let Some(reason) = run.results().abort_reason() {
+            return self.log("ERROR", reason);
+        }
+        if let Some(page) = run.page() {
+            self.log(
+                "INFO",
+                &format!("Analysis complete: see {}", page.display()),
+            );
+        }
+        self.log(
+            "INFO",
+            &format_conclusion(run.results(), &RunResult::of(run)),
+        );
     }
 
     /// Writes a line to the log only.
-    pub(super) fn log(&self, level: &str, text: &str) {
+    fn log(&self, level: &str, text: &str) {
         if let Some(Ok(log)) = &self.log {
             log.push(format!("{} {level}\t{text}", timestamp()));
         }

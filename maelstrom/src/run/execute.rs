@@ -1,12 +1,12 @@
-//! Executes a [`RunPlan`] on a host. Every run and every replay passes through [`RunPlan::execute`], which reports its
+//! Executes a [`RunPlan`] on a host. Every run and every replay is an [`Execution`], which reports its
 //! progress and decides what a cancellation leaves of it.
 
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Error, Result};
+use anyhow::{Error, Result, bail};
 use eddy_harness::analysis::ending::has_anomaly;
-use eddy_harness::analysis::evaluation;
+use eddy_harness::analysis::run::PendingRun;
 use eddy_harness::cluster::host::{
     CancelReason, Host, Interrupted, ProcessHost, scratch_directory,
 };
@@ -16,14 +16,13 @@ use eddy_harness::tools::progress::print_above;
 use eddy_supervised_host::SupervisedHost;
 
 use super::ScaledHost;
-use crate::check::{Results, check};
+use crate::check::AbortCause;
 use crate::history::History;
-use crate::results::{Bench, RunResult, SuiteResult, is_fatal_to_all_runs};
+use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::session::Program;
 use crate::simulation::{Run, Warning};
-use crate::spec::{RunPlan, TestSpec};
-use crate::workload::{AnyWorkload, Settings};
+use crate::spec::{RunPlan, TestSpec, build_record};
 
 /// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
 /// higher rates, reporting would distort the latencies.
@@ -52,85 +51,64 @@ impl TestSpec {
         run_plan.simulate(run_plan.runner_plan())
     }
 
-    /// Like [`TestSpec::simulate`], but an interrupted run is no error if it has already shown a bug.
-    pub(super) fn simulate_for_verdict(&self, seed: Seed) -> Result<Run> {
-        let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
-        run_plan
-            .run_in_memory(run_plan.runner_plan(), run_plan.supervised_host(None)?)
-            .error_if_fatal(Error::is::<Discarded>)?
-            .keep_proven_bug()
-            .error_if_fatal(is_fatal_to_all_runs)
+    /// Publishes what the checkers found. A canceled run is left out, because it may fail only for being incomplete.
+    fn publish_check(&self, run: &Run) {
+        if self.monitor.status().wants_check && self.session.cancellation.check().is_ok() {
+            self.monitor.publish(RunResult::of(run));
+        }
     }
 
-    /// Publishes what the checkers found. A canceled run is left out, because it may fail only for being incomplete.
-    pub(super) fn publish_check(&self, results: &Results, history: &History, warnings: &[Warning]) {
-        if self.monitor.status().wants_check && self.session.cancellation.check().is_ok() {
-            let mut results = results.clone();
-            results.rules = self.rules();
-            let result = RunResult::checked_without_stacks(&results, history, warnings);
-            self.monitor.publish(result);
-        }
+    /// Returns whether a run has ended early, shows a bug or misses a target.
+    fn is_failed_by(&self, run: &Run) -> bool {
+        let result = RunResult::of(run);
+        run.failure().is_some()
+            || result.has_bug()
+            || self.suite_tags.iter().any(|tag| {
+                let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
+                suite.failure_reason(&result).is_some()
+            })
     }
 }
 
 impl RunPlan<'_> {
-    /// Performs the run, or a replay if one of its later steps has begun.
-    ///
-    /// If the run is canceled, its failure is [`Interrupted`]. The failure is also [`Discarded`] if nobody wants the
-    /// run, if its history may come from two builds, or if a copy of the program has failed.
-    pub(super) fn execute(
+    /// Performs a replay whose history nobody checks.
+    pub(super) fn replay(
         &self,
         plan: Plan,
         host: &mut dyn Host,
         observer: &mut dyn Observer,
     ) -> Outcome {
-        let mut execution = Execution::new(self, &plan, host);
-        let mut outcome = phases::run_with_progress(plan, host, observer, &mut |progress| {
-            execution.on_progress(progress);
-        });
-        outcome.failure = outcome
-            .failure
-            .map(|failure| self.test.explain_file_limit(failure));
-        execution.finish(host, &mut outcome);
-        outcome
-    }
-
-    /// Returns whether a run has aborted, shows a bug or misses a target.
-    fn counts_against_node(&self, outcome: &Outcome) -> bool {
-        let config = &self.test.config;
-        let has_denied_warning = config.deny_warnings && !outcome.warnings.is_empty();
-        if outcome.failure.is_some() || has_denied_warning {
-            return true;
-        }
-        let mut results = evaluation::check(outcome, &*self.test.workload, &self.settings);
-        results.rules = self.test.rules();
-        let run = RunResult::checked_without_stacks(&results, &outcome.history, &outcome.warnings);
-        run.has_bug()
-            || self.test.suite_tags.iter().any(|tag| {
-                let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
-                suite.failure_reason(&run).is_some()
-            })
+        Execution::new(self, &plan).run(plan, host, observer)
     }
 
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
     pub(crate) fn simulate(&self, plan: Plan) -> Result<Run> {
-        self.run_in_memory(plan, self.supervised_host(None)?)
-            .error_if_fatal(is_fatal_to_all_runs)
+        completed_by_harness(self.run_in_memory(plan, true)?)
     }
 
-    /// Performs `plan` in real time without storing it.
-    pub(crate) fn run_in_real_time(&self, plan: Plan) -> Result<Run> {
-        let scratch = scratch_directory()?;
-        let host = self.process_host(&scratch.path().join("node-logs"))?;
-        self.run_in_memory(plan, host)
-            .error_if_fatal(is_fatal_to_all_runs)
-    }
-
-    fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Run {
+    /// Performs and checks `plan` without storing it.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the host cannot be created, or if the run is [`Discarded`].
+    pub(super) fn run_in_memory(&self, mut plan: Plan, is_simulated: bool) -> Result<Run> {
+        let scratch = (!is_simulated).then(scratch_directory).transpose()?;
+        let mut host: Box<dyn Host> = match &scratch {
+            Some(scratch) => Box::new(self.process_host(&scratch.path().join("node-logs"))?),
+            None => Box::new(self.supervised_host(None)?),
+        };
         plan.keeps_states = true;
-        Run::perform_with(plan, host, self.summary(), |plan, host| {
-            self.execute(plan, host, &mut NoopObserver)
-        })
+        let pending = PendingRun::new(&plan, String::new())
+            .with_record(build_record(self, &*self.test.program()?))
+            .in_memory(&mut plan);
+        let mut execution = Execution::new(self, &plan);
+        let outcome = execution.run(plan, &mut *host, &mut NoopObserver);
+        let mut run = execution.check(pending, outcome, &*host)?;
+        // A simulated run is replayed for its report, so a search need not pay for its stacks.
+        if !is_simulated {
+            run.ask_for_stacks(&mut *host);
+        }
+        Ok(run)
     }
 
     /// Returns the host that runs the nodes in virtual time. The host writes the nodes' logs to `log_dir`, if it is
@@ -176,57 +154,104 @@ impl RunPlan<'_> {
     }
 }
 
-/// Whether a run's history can be attributed to the build under test. If the run is canceled, only
-/// a sound history is reported.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Soundness {
-    /// The history is incomplete, or some of its nodes may have run another build.
-    Unconfirmed,
-    /// Every node in the history ran the build under test.
-    Sound,
-    /// A copy of the program failed, perhaps only because it lacks the files beside the original.
-    FailedCopy,
-}
-
-/// The inputs for checking a history before the recovery check has ended.
-struct EarlyCheck {
-    workload: AnyWorkload,
-    settings: Settings,
+/// Returns `run`, unless the user or a failure of the harness has ended it. It then says nothing about the nodes.
+pub(super) fn completed_by_harness(run: Run) -> Result<Run> {
+    match run.failure() {
+        Some(_) if run.is_interrupted() => Err(Interrupted.into()),
+        Some(error) if run.abort_cause().is_some_and(AbortCause::is_in_harness) => {
+            bail!("{error:#}")
+        }
+        _ => Ok(run),
+    }
 }
 
 /// A run or a replay that is in progress.
-struct Execution<'a> {
+pub(super) struct Execution<'a> {
     run_plan: &'a RunPlan<'a>,
     program: Option<Arc<Program>>,
     /// The step that this replay belongs to, or `None` for the original run.
     replay_step: Option<&'static str>,
-    is_real_time: bool,
-    early_check: Option<EarlyCheck>,
-    soundness: Soundness,
+    /// The input for checking the history before the recovery check has ended, if anybody waits for that.
+    early_check: Option<PendingRun>,
+    /// Whether every node in the history is known to have run the build under test. If the run is canceled, only such a
+    /// history is reported.
+    is_sound: bool,
 }
 
 impl<'a> Execution<'a> {
-    fn new(run_plan: &'a RunPlan<'a>, plan: &Plan, host: &dyn Host) -> Execution<'a> {
-        let monitor = &run_plan.test.monitor;
-        let replay_step = monitor.status().step;
-        let is_real_time = host.is_real_time();
-        // In real time, a check would hold up the nodes' messages.
-        let checks_early = replay_step.is_none() && !is_real_time && monitor.status().wants_check;
-        let early_check = checks_early.then(|| EarlyCheck {
-            workload: plan.workload.clone(),
-            settings: plan.settings.clone(),
-        });
+    /// Prepares the run, which is a replay if one of the later steps of a run has begun.
+    pub(super) fn new(run_plan: &'a RunPlan<'a>, plan: &Plan) -> Execution<'a> {
+        let status = run_plan.test.monitor.status();
+        // Without a deadline, the recovery check may yet see values that the final reads have missed.
+        let checks_early =
+            status.step.is_none() && status.wants_check && !plan.rules.looks_only_for_bugs;
         Execution {
             run_plan,
             program: run_plan.test.program().ok(),
-            replay_step,
-            is_real_time,
-            early_check,
-            soundness: Soundness::Unconfirmed,
+            replay_step: status.step,
+            early_check: checks_early.then(|| PendingRun::new(plan, String::new())),
+            is_sound: false,
         }
     }
 
-    fn on_progress(&mut self, progress: Progress<'_>) {
+    /// Performs the run, and suspends the nodes, so that they can be asked for their stacks.
+    ///
+    /// If the run is canceled, its failure is [`Interrupted`]. The failure is also [`Discarded`] if nobody wants the
+    /// run, or if its history may come from two builds.
+    pub(super) fn run(
+        &mut self,
+        plan: Plan,
+        host: &mut dyn Host,
+        observer: &mut dyn Observer,
+    ) -> Outcome {
+        let test = self.run_plan.test;
+        let is_real_time = host.is_real_time();
+        let mut outcome = phases::run_with_progress(plan, host, observer, &mut |progress| {
+            self.on_progress(progress, is_real_time);
+        });
+        host.suspend();
+        outcome.failure = outcome
+            .failure
+            .map(|failure| test.explain_file_limit(failure));
+        self.is_sound |= !test.has_lost_build();
+        if let Some(program) = &self.program {
+            program.finish_start();
+        }
+        if let Some(reason) = test.session.cancellation.reason() {
+            self.handle_cancellation(reason, &mut outcome);
+        }
+        test.monitor.begin(self.replay_step.unwrap_or("checking"));
+        outcome
+    }
+
+    /// Checks the outcome of [`run`](Execution::run), and publishes the result.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Discarded`] if that is the run's failure, or if a copy of the program has failed.
+    pub(super) fn check(
+        self,
+        pending: PendingRun,
+        mut outcome: Outcome,
+        host: &dyn Host,
+    ) -> Result<Run> {
+        if let Some(failure) = outcome.failure.take_if(|error| error.is::<Discarded>()) {
+            return Err(failure);
+        }
+        let test = self.run_plan.test;
+        let run = pending.check(outcome);
+        if self.replay_step.is_some() {
+            return Ok(run);
+        }
+        if host.has_started_copy() && test.is_failed_by(&run) {
+            self.reject_copy();
+            return Err(Error::new(Interrupted).context(Discarded));
+        }
+        test.publish_check(&run);
+        Ok(run)
+    }
+
+    fn on_progress(&mut self, progress: Progress<'_>, is_real_time: bool) {
         let test = self.run_plan.test;
         match progress {
             Progress::Reached {
@@ -238,16 +263,19 @@ impl<'a> Execution<'a> {
                 {
                     program.finish_start();
                 }
-                let real_time_scale = self.is_real_time.then(|| test.config.timer_scale());
+                let real_time_scale = is_real_time.then(|| test.config.timer_scale());
                 test.monitor
                     .status()
                     .reach(position, real_time_scale, repeating_message);
             }
             // The history is complete, and the recovery check takes long.
             Progress::Waiting(history, warnings) => {
-                if self.soundness == Soundness::Unconfirmed && !test.has_lost_build() {
-                    self.soundness = Soundness::Sound;
-                    self.publish_anomalies(history, warnings);
+                if !self.is_sound && !test.has_lost_build() {
+                    self.is_sound = true;
+                    // In real time, a check would hold up the nodes' messages.
+                    if !is_real_time {
+                        self.publish_anomalies(history, warnings);
+                    }
                 }
             }
         }
@@ -255,46 +283,25 @@ impl<'a> Execution<'a> {
 
     /// Checks a complete history, and publishes the results if they show an anomaly. No outcome of
     /// the recovery check can excuse an anomaly.
-    fn publish_anomalies(&self, history: &History, warnings: &[Warning]) {
+    fn publish_anomalies(&mut self, history: &History, warnings: &[Warning]) {
         let may_run_copy = self
             .program
             .as_ref()
             .is_some_and(|program| program.build.changed_file().is_some());
-        if !may_run_copy && let Some(EarlyCheck { workload, settings }) = &self.early_check {
-            let results = check(history, &**workload, settings, None);
-            // Without a deadline, the check may yet see the missing values.
-            if has_anomaly(&results.failures()) && !self.run_plan.test.looks_only_for_bugs {
-                let test = self.run_plan.test;
-                test.publish_check(&results, history, warnings);
+        if !may_run_copy && let Some(pending) = self.early_check.take() {
+            let run = pending.check(Outcome::of_history(history.clone(), warnings.to_vec()));
+            if has_anomaly(&run.results().failures()) {
+                self.run_plan.test.publish_check(&run);
             }
         }
     }
 
-    /// Decides whether the run may be reported, and moves the monitor on to the next step.
-    fn finish(mut self, host: &dyn Host, outcome: &mut Outcome) {
-        let test = self.run_plan.test;
-        if !test.has_lost_build() {
-            self.soundness = Soundness::Sound;
-        }
-        if let Some(program) = self.program.take() {
-            program.finish_start();
-            if self.replay_step.is_none()
-                && host.has_started_copy()
-                && self.run_plan.counts_against_node(outcome)
-            {
-                self.reject_copy(&program);
-            }
-        }
-        if let Some(reason) = test.session.cancellation.reason() {
-            self.handle_cancellation(reason, outcome);
-        }
-        test.monitor.begin(self.replay_step.unwrap_or("checking"));
-    }
-
-    /// Gives up on a build whose copy has failed, unless the command is already canceled.
-    fn reject_copy(&mut self, program: &Program) {
-        self.soundness = Soundness::FailedCopy;
-        if self.run_plan.test.session.cancellation.check().is_ok() {
+    /// Gives up on a build whose copy has failed, perhaps only because it lacks the files beside the original. Does nothing
+    /// if the command is already canceled.
+    fn reject_copy(&self) {
+        if let Some(program) = &self.program
+            && self.run_plan.test.session.cancellation.check().is_ok()
+        {
             print_above(
                 "A run of the earlier build's copy failed. It does not count, because the copy lacks the files beside the program.",
             );
@@ -304,7 +311,7 @@ impl<'a> Execution<'a> {
 
     /// Discards a canceled run, or else prints how far it had come when the user interrupted it.
     fn handle_cancellation(&self, reason: CancelReason, outcome: &mut Outcome) {
-        if !reason.wants_report() || self.soundness != Soundness::Sound {
+        if !reason.wants_report() || !self.is_sound {
             outcome.failure = Some(Error::new(Interrupted).context(Discarded));
         } else if reason == CancelReason::Signal && self.replay_step.is_none() {
             // Release the status lock before printing.
@@ -332,7 +339,8 @@ mod tests {
         let factory = NodeFactory::new(move |cx: &Context| strategy.node(cx, Pace::BALANCED));
         let mut host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(6)).unwrap();
         spec.monitor.status().wants_check = true;
-        plan.execute(plan.runner_plan(), &mut host, &mut NoopObserver);
+        let runner_plan = plan.runner_plan();
+        Execution::new(&plan, &runner_plan).run(runner_plan, &mut host, &mut NoopObserver);
         spec.monitor.status().checked.take()
     }
 

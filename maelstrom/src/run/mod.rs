@@ -9,7 +9,6 @@ mod closing;
 pub(crate) mod console;
 mod details;
 mod execute;
-mod finished;
 pub(crate) mod housekeeping;
 mod last_screen;
 mod open_files;
@@ -29,17 +28,39 @@ pub(crate) use changed_program::find_failing_variation;
 pub(crate) use closing::{bug_notice, last_line, verdict_line};
 pub(crate) use details::detail_lines;
 pub(crate) use execute::Discarded;
-pub(crate) use finished::FinishedRun;
 pub(crate) use last_screen::{LastScreen, Line};
 pub(crate) use open_files::FileBudget;
-use perform::Crashed;
 pub(crate) use perform::{LiveSession, perform_run, run_and_check};
 pub(crate) use real_time_check::{explain_simulation_only_failure, simulator_symptom};
 pub(crate) use replay::{WHY_REPLAYS_DIFFER, replay_differs_warning};
 pub(crate) use result::{
-    result_from_error, result_from_in_memory_run, run_and_store, run_in_memory,
-    run_in_memory_with_replay, store_run, with_messages_if_assessed,
+    perform_in_memory, result_from_error, result_in_test, run_and_store,
+    run_and_store_unless_passed, run_in_memory, run_in_memory_with_replay, store_run,
+    with_messages_if_assessed,
 };
 use scaled_host::ScaledHost;
 pub(crate) use shown::run_and_print;
-pub(crate) use summary::ConsoleSummary;
+pub(crate) use summary::{print_run, print_summary};
+
+/// Returns a run of g-set on one node, which still needs its outcome.
+#[cfg(test)]
+pub(crate) fn example_run(rules: crate::check::PassRules) -> crate::internal::PendingRun {
+    use eddy_harness::run::store::RunRecord;
+
+    use crate::internal::{PendingRun, Plan};
+    use crate::seed::Seed;
+    use crate::workload::{Settings, Workloads};
+
+    let workload = Workloads::default().find("g-set").unwrap();
+    let settings = Settings::new(&*workload, vec!["n0".to_owned()]);
+    let record = RunRecord {
+        description: "a test".to_owned(),
+        command: Some("eddy test -w g-set".to_owned()),
+        ..RunRecord::new("g-set", &settings, Seed(1))
+    };
+    let plan = Plan {
+        rules,
+        ..Plan::new(workload, settings, Seed(1))
+    };
+    PendingRun::new(&plan, String::new()).with_record(record)
+}

@@ -9,11 +9,11 @@
 
 use std::time::Duration;
 
-use eddy_harness::analysis::ending::{AbortCause, Ending, Failure};
-use eddy_harness::cluster::host::TooManyMessages;
-use eddy_harness::run::phases::{Plan, Storm};
+use eddy_harness::analysis::ending::{Ending, Failure};
+use eddy_harness::run::phases::Plan;
 
-use crate::check::Verdict;
+use super::execute::completed_by_harness;
+use crate::check::{AbortCause, Verdict};
 use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
@@ -147,7 +147,7 @@ fn run_in_real_time(test: &TestSpec, seed: Seed) -> Option<Run> {
         checks_convergence: test.settings.time_limit > TIME_LIMIT,
         ..plan.runner_plan()
     };
-    plan.run_in_real_time(runner_plan).ok()
+    completed_by_harness(plan.run_in_memory(runner_plan, false).ok()?).ok()
 }
 
 /// Returns the test itself if it is the same with both clocks, and otherwise a plain test without faults.
@@ -195,9 +195,9 @@ fn shortened_test(spec: &TestSpec) -> TestSpec {
 }
 
 fn crashes_or_stalls(run: &Run) -> bool {
-    match run.failure() {
+    match run.abort_cause() {
         // A run with too many messages is aborted, but that does not count as a crash.
-        Some(failure) => !failure.is::<TooManyMessages>() && !failure.is::<Storm>(),
+        Some(cause) => cause != AbortCause::Flood,
         None => has_warning(run, WarningKind::SilentNode),
     }
 }

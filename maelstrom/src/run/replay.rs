@@ -1,21 +1,19 @@
 //! Replays a failing simulated run, to check that it is deterministic and to test the suspected cause of its failure.
 
-use std::path::Path;
+use std::fs;
 
-use anyhow::{Error, Result};
-
-use super::FinishedRun;
-use super::console::Console;
-use crate::check::Verdict;
-use crate::results::is_fatal_to_all_runs;
-use crate::seed::Seed;
-use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
-use crate::spec::{RunPlan, TestSpec};
-use crate::stored::read_trace;
+use anyhow::{Context, Result};
 use eddy_harness::analysis::explanation::Replayer;
+use eddy_harness::analysis::run::PendingRun;
 use eddy_harness::cluster::host::Interrupted;
 use eddy_harness::run::observer::{Event, Observer};
-use eddy_harness::run::store::{MESSAGES_FILE, RunSummary};
+use eddy_harness::run::store::MESSAGES_FILE;
+
+use super::console::Console;
+use super::execute::{Execution, completed_by_harness};
+use crate::check::Verdict;
+use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
+use crate::spec::RunPlan;
 
 /// The number of messages that a replay must reproduce. This covers a typical run of challenge 3c, and about three
 /// seconds of challenges 5 and 6. A program that is not deterministic usually differs much earlier, and a complete
@@ -30,18 +28,14 @@ const EXPERIMENT_MESSAGES: u64 = 100_000;
 pub(crate) const WHY_REPLAYS_DIFFER: &str = "Otherwise, the program depends on something that the seed does not control, such as \
      an environment variable or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays the run with this seed, and compares its first messages with those of the original run.
-/// `messages` is the original run's message log. Returns a description of the first difference, if any.
+/// Replays a simulated run, and compares its first messages with those of the original. Returns a description of the first
+/// difference, if any.
 ///
 /// # Errors
 ///
-/// Returns an error if [`TestSpec::simulate`] fails, or if `messages` is malformed.
-pub(super) fn find_replay_difference(
-    spec: &TestSpec,
-    seed: Seed,
-    messages: &[u8],
-) -> Result<Option<String>> {
-    let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+/// Returns an error if [`RunPlan::simulate`] would, or if the original's messages cannot be read.
+pub(super) fn find_replay_difference(original: &Run, plan: &RunPlan<'_>) -> Result<Option<String>> {
+    let spec = plan.test;
     spec.monitor.begin("checking the replay");
     // An edit or a copy may affect any message that a test of a cause has seen.
     let count = if spec.program()?.has_changed() {
@@ -54,20 +48,23 @@ pub(super) fn find_replay_difference(
         are_sent: false,
     };
     // `replay_plan` skips the post-run convergence check, because only the messages are needed here.
-    let replay = Run::perform_with(
-        plan.replay_plan(),
-        plan.supervised_host(None)?,
-        plan.summary(),
-        |replay_plan, host| plan.execute(replay_plan, host, &mut observer),
-    )
-    .error_if_fatal(is_fatal_to_all_runs)?;
-    let replayed_messages = replay
-        .message_log()
-        .expect("a simulated run logs its messages");
+    let mut replay_plan = plan.replay_plan();
+    let pending = PendingRun::new(&replay_plan, String::new()).in_memory(&mut replay_plan);
+    let mut host = plan.supervised_host(None)?;
+    let mut execution = Execution::new(plan, &replay_plan);
+    let outcome = execution.run(replay_plan, &mut host, &mut observer);
+    let replay = completed_by_harness(execution.check(pending, outcome, &host)?)?;
     first_differing_message(
-        compared_part(messages, count),
-        compared_part(&replayed_messages, count),
+        compared_part(&message_log(original)?, count),
+        compared_part(&message_log(&replay)?, count),
     )
+}
+
+fn message_log(run: &Run) -> Result<Vec<u8>> {
+    match run.directory() {
+        Some(directory) => Ok(fs::read(directory.join(MESSAGES_FILE))?),
+        None => Ok(run.message_log().context("no messages were kept")?.clone()),
+    }
 }
 
 /// Stops a replay after the messages that are compared.
@@ -101,76 +98,49 @@ fn compared_part(log: &[u8], count: u64) -> &[u8] {
 /// Explains the verdict or the stall of a run. If the run was simulated, replays with modified faults test the suspected
 /// causes of an anomaly. Those tests count only if a plain replay then finds no difference. The plain replay comes last,
 /// because the program's files can change at any time.
-pub(super) fn explain_with_replays(
-    run: &mut FinishedRun,
-    run_plan: &RunPlan<'_>,
-    console: &mut Console,
-) {
-    let cancellation = &run_plan.test.session.cancellation;
-    if run.should_skip_messages(cancellation) {
-        return;
+pub(super) fn explain_with_replays(run: &mut Run, run_plan: &RunPlan<'_>, console: &mut Console) {
+    let is_replayed = run_plan.test.config.is_simulated()
+        && !run.is_interrupted()
+        && run.results().verdict() != Verdict::Valid;
+    if !is_replayed {
+        return run.explain(None);
     }
     let replay = |intervention, observer: &mut dyn Observer| {
         let plan = run_plan.replay_plan();
         plan.faults.borrow_mut().intervene(intervention);
         let mut host = run_plan.supervised_host(None).ok()?;
-        Some(run_plan.execute(plan, &mut host, observer))
+        Some(run_plan.replay(plan, &mut host, observer))
     };
     let replayer = Replayer::Bounded {
         run: &replay,
         workload: &*run_plan.test.workload,
         messages_left: EXPERIMENT_MESSAGES,
     };
-    let is_replayed = run_plan.test.config.is_simulated()
-        && !run.is_interrupted
-        && run.results.verdict() != Verdict::Valid;
-    let summary = RunSummary {
-        journal: Some(&run.journal),
-        warnings: &run.warnings,
-        ..RunSummary::of(&*run.workload, &run.record, &run.history)
-    };
-    let trace = read_trace(&run.directory, &summary, &mut run.write_errors);
-    let mut tested_results = None;
-    if is_replayed && run.results.has_workload_anomaly() && trace.complete_messages().is_some() {
+    let has_messages = run.load_trace().complete_messages().is_some();
+    let can_test = has_messages && run.results().has_workload_anomaly();
+    let tested_run = can_test.then(|| {
         console.info("Looking for the cause");
-        let mut results = run.results.clone();
-        trace.test_causes(&summary, &mut results, replayer);
-        tested_results = Some(results);
-    }
-    let difference = if is_replayed {
-        verify_stored_replay(run_plan.test, run_plan.seed, &run.directory, console)
-    } else {
-        None
-    };
+        let mut tested_run = run.clone();
+        tested_run.explain(Some(replayer));
+        tested_run
+    });
+    let is_repeatable = verify_replay(run, run_plan, console);
     // A replay that was canceled refutes nothing.
-    if let Some(tested_results) = tested_results
-        && difference.is_none()
-        && cancellation.check().is_ok()
-    {
-        run.results = tested_results;
+    match tested_run {
+        Some(tested_run) if is_repeatable && run_plan.test.session.cancellation.check().is_ok() => {
+            *run = tested_run;
+        }
+        _ => run.explain(None),
     }
-    trace.explain_with_paths(&summary, &mut run.results);
-    run.warnings.extend(difference);
-    run.trace = Some(trace);
 }
 
-/// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
-/// caller can then add the warning to the run's results. Returns `None` if the runs match, or if the replay is
-/// canceled.
-pub(super) fn verify_stored_replay(
-    spec: &TestSpec,
-    seed: Seed,
-    directory: &Path,
-    console: &mut Console,
-) -> Option<Warning> {
+/// Replays a stored run. If the replay fails or differs, prints a warning, adds it to the run, and returns `false`.
+pub(super) fn verify_replay(run: &mut Run, plan: &RunPlan<'_>, console: &mut Console) -> bool {
     console.info("Replaying the seed, to check that it starts with the same messages");
-    let comparison = std::fs::read(directory.join(MESSAGES_FILE))
-        .map_err(anyhow::Error::from)
-        .and_then(|messages| find_replay_difference(spec, seed, &messages));
-    let difference = match comparison {
-        Ok(None) => return None,
+    let difference = match find_replay_difference(run, plan) {
+        Ok(None) => return true,
         Ok(Some(difference)) => difference,
-        Err(error) if error.is::<Interrupted>() => return None,
+        Err(error) if error.is::<Interrupted>() => return true,
         Err(error) => format!("the two could not be compared: {error:#}"),
     };
     let warning = replay_differs_warning(difference);
@@ -178,7 +148,8 @@ pub(super) fn verify_stored_replay(
         "The replay differs from the first run: {}\n{WHY_REPLAYS_DIFFER}",
         warning.first
     ));
-    Some(warning)
+    run.add_warning(warning);
+    false
 }
 
 /// Returns the warning that a replay differs from the original run. `difference` describes the first difference.

@@ -5,25 +5,22 @@ use std::path::{Path, PathBuf};
 use std::slice;
 use std::sync::Arc;
 
-use anyhow::Result;
-use eddy_harness::analysis::ending::{Doubt, Ending};
+use anyhow::{Error, Result};
+use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::cluster::host::Interrupted;
-use eddy_harness::cluster::trace::MessageTable;
-use eddy_harness::nemesis::describe_file_crashes;
 use eddy_harness::tools::stderr::eprint_line;
 use eddy_inspect::traffic::{PathHints, Traffic};
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{find_replay_difference, replay_differs_warning};
-use super::{Crashed, FinishedRun, perform_run};
-use crate::history::History;
+use super::summary::file_problems;
+use super::{housekeeping, perform_run};
+use crate::check::AbortCause;
 use crate::report;
-use crate::results::{Assessment, CheckedRun, Origin, RunResult};
+use crate::results::{Assessment, Origin, RunResult};
 use crate::seed::Seed;
 use crate::simulation::Run;
-use crate::spec::{RunPlan, SuiteTag, TestSpec, Verbosity, build_record, command_line};
-use crate::stored::read_messages;
-use crate::workload::Decoder;
+use crate::spec::{RunPlan, SuiteTag, TestSpec, Verbosity, command_line};
 
 /// Performs a run and writes it to the store.
 ///
@@ -32,64 +29,48 @@ use crate::workload::Decoder;
 /// Returns the same errors as [`perform_run`], or [`Interrupted`] if the user ended the run before it showed a bug. The
 /// caller can convert an error to a `RunResult` with [`result_from_error`].
 pub(crate) fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let finished_run = perform_run(spec, seed, Verbosity::Quiet)?;
-    for problem in &finished_run.write_errors {
-        eprint_line(format_args!(
-            "{}: {problem}",
-            finished_run.directory.display()
-        ));
+    let run = perform_run(spec, seed, Verbosity::Quiet)?;
+    if let Some(directory) = run.directory() {
+        for problem in file_problems(&run) {
+            eprint_line(format_args!("{}: {problem}", directory.display()));
+        }
     }
-    let result = finished_run.to_result();
-    if finished_run.is_interrupted && !result.ending().holds_for_partial_history() {
-        return Err(Interrupted.into());
-    }
-    Ok(with_messages_if_assessed(result, spec, || {
-        let messages = finished_run.trace.and_then(|trace| trace.messages);
-        messages.or_else(|| read_messages(&finished_run.directory, &finished_run.history).ok()?)
-    }))
+    result_in_test(&run, spec)
 }
 
-/// Simulates a run without writing it to the store.
+/// Performs and explains a run without writing it to the store.
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`TestSpec::simulate`].
-pub(crate) fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let run = spec.simulate_for_verdict(seed)?;
-    if run.failure().is_none() {
-        spec.publish_check(run.results(), run.history(), run.warnings());
-    }
-    let result = result_from_in_memory_run(spec, seed, &run);
-    Ok(with_messages_if_assessed(result, spec, || {
-        Some(run.message_table())
-    }))
+/// Returns an error if the run cannot begin or is [`Discarded`](super::Discarded).
+pub(crate) fn perform_in_memory(spec: &TestSpec, seed: Seed) -> Result<Run> {
+    let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    let mut run = plan.run_in_memory(plan.runner_plan(), spec.config.is_simulated())?;
+    run.explain(None);
+    Ok(run)
 }
 
-/// Adds what only the messages show, if the run belongs to a suite: bytes/op, and the traffic behind a missed limit.
-/// Other runs, such as those of a swarm, skip this, because it reads every message.
-pub(crate) fn with_messages_if_assessed(
-    result: RunResult,
-    spec: &TestSpec,
-    read_messages: impl FnOnce() -> Option<MessageTable>,
-) -> RunResult {
-    if spec.suite_tags.is_empty() || (result.metrics().is_none() && !result.has_flooded()) {
-        return result;
+/// Returns the result of a run that is not written to the store.
+///
+/// # Errors
+///
+/// Returns the same errors as [`perform_in_memory`] and [`result_in_test`].
+pub(crate) fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    result_in_test(&perform_in_memory(spec, seed)?, spec)
+}
+
+/// Like [`run_in_memory`], for a run that cannot be replayed for its report. It is stored unless it passes.
+///
+/// # Errors
+///
+/// Returns the same errors as [`run_in_memory`].
+pub(crate) fn run_and_store_unless_passed(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
+    let run = perform_in_memory(spec, seed)?;
+    let mut result = result_in_test(&run, spec)?;
+    if result.conclusion() != Conclusion::Passed {
+        result.origin.directory = store_run(&run);
     }
-    let Some(messages) = read_messages() else {
-        return result;
-    };
-    let mut result = result.with_bytes(&messages);
-    let misses_limit = |tag: &SuiteTag| {
-        let assessment = Assessment::from_runs(&tag.suite, slice::from_ref(&result));
-        matches!(assessment, Assessment::NotSolved(_))
-    };
-    if result.has_flooded() || (!result.has_bug() && spec.suite_tags.iter().any(misses_limit)) {
-        let workload = Decoder::of(&*spec.workload);
-        let hints = PathHints::default();
-        let traffic = Traffic::of(&messages, workload, result.counts.operations, &hints);
-        result.evidence.traffic = Some(Arc::new(traffic));
-    }
-    result
+    Ok(result)
 }
 
 /// Simulates a run as [`run_in_memory`] does. If the run fails, this function replays it to check that it is
@@ -97,15 +78,14 @@ pub(crate) fn with_messages_if_assessed(
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`TestSpec::simulate`].
+/// Returns the same errors as [`run_in_memory`].
 pub(crate) fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let run = spec.simulate_for_verdict(seed)?;
-    let mut result = result_from_in_memory_run(spec, seed, &run);
-    if let Some(messages) = run.message_log()
-        && result.has_failed()
-    {
+    let run = perform_in_memory(spec, seed)?;
+    let mut result = result_in_test(&run, spec)?;
+    if result.has_failed() && !run.abort_cause().is_some_and(AbortCause::is_in_harness) {
         spec.monitor.publish(result.clone());
-        match find_replay_difference(spec, seed, &messages) {
+        let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+        match find_replay_difference(&run, &plan) {
             Ok(Some(difference)) => result.warnings.push(replay_differs_warning(difference)),
             Ok(None) => {}
             Err(error) if error.is::<Interrupted>() => {}
@@ -115,88 +95,76 @@ pub(crate) fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<R
     Ok(result)
 }
 
-/// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node is to blame if it crashed
-/// or its program cannot be executed. Any other error is attributed to the simulator or the test harness.
-pub(crate) fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
-    let crash = error.downcast_ref::<Crashed>();
-    let result = match crash {
-        Some(crash) => {
-            let mut result = RunResult::aborted(&crash.cause, &[]);
-            result.evidence.stacks = crash.stacks.lines();
-            result.evidence.lines.extend(crash.stacks.note());
-            with_messages_if_assessed(result, spec, || {
-                read_messages(&crash.directory, &History::default()).ok()?
-            })
-        }
-        None if spec.program().is_err() => RunResult::aborted(error, &[]),
-        None if error.is::<CannotSimulate>() => RunResult::aborted(error, &[])
-            .excuse(|statement| Ending::Inconclusive(Doubt::NotSimulated(statement))),
-        None => RunResult::harness_error(error),
-    };
-    result.with_origin(Origin {
-        seed: Some(seed.0),
-        replay_command: Some(command_line(spec, seed)),
-        directory: crash.map(|crash| crash.directory.clone()),
-        ..Origin::default()
-    })
-}
-
-impl FinishedRun {
-    /// Returns the result of the run.
-    pub(crate) fn to_result(&self) -> RunResult {
-        let run = CheckedRun {
-            results: &self.results,
-            history: &self.history,
-            warnings: &self.warnings,
-            stacks: &self.stacks,
-        };
-        let mut result = RunResult::checked(run);
-        result.recovery = self.recovery.clone();
-        result.with_origin(Origin {
-            seed: Some(self.record.seed),
-            replay_command: self.record.command.clone(),
-            directory: Some(self.directory.clone()),
-            ..Origin::default()
-        })
-    }
-}
-
-/// Writes an in-memory run to the store, and returns the run's directory.
+/// Returns the result of a run of `spec`.
 ///
 /// # Errors
 ///
-/// Returns an error if the directory cannot be created, or if a file in it cannot be written.
-pub(crate) fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let run_record = build_record(plan, &*plan.test.program()?);
-    // `store` returns the path of a file in the run's directory, so remove the file name afterward.
-    let mut path = run.store(Path::new("store"), &run_record, Some(report::write_pages))?;
-    path.pop();
-    Ok(path)
+/// Returns [`Interrupted`] if the user ended the run before it showed a bug.
+pub(crate) fn result_in_test(run: &Run, spec: &TestSpec) -> Result<RunResult> {
+    let result = RunResult::of(run);
+    if run.is_interrupted() && !result.ending().holds_for_partial_history() {
+        return Err(Interrupted.into());
+    }
+    Ok(with_messages_if_assessed(result, spec, run))
 }
 
-/// Returns the result of an in-memory run.
-pub(crate) fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
-    let mut result = if let Some(failure) = run.failure() {
-        let mut result = RunResult::aborted(failure, run.warnings());
-        result.evidence.file_crashes = describe_file_crashes(run.history());
-        result
-    } else {
-        let mut results = run.explained_results();
-        results.rules = spec.rules();
-        let checked = CheckedRun {
-            results: &results,
-            history: run.history(),
-            warnings: run.warnings(),
-            stacks: run.stacks(),
-        };
-        RunResult::checked(checked)
+/// Adds what only the messages show, if the run belongs to a suite: bytes/op, and the traffic behind a missed limit.
+/// Other runs, such as those of a swarm, skip this, because it reads every message.
+pub(crate) fn with_messages_if_assessed(
+    result: RunResult,
+    spec: &TestSpec,
+    run: &Run,
+) -> RunResult {
+    if spec.suite_tags.is_empty() || (result.metrics().is_none() && !result.has_flooded()) {
+        return result;
+    }
+    let Some(messages) = run.messages() else {
+        return result;
     };
-    result.counts.operations = run.operations();
-    result.counts.virtual_time = run.virtual_time();
-    result.recovery = run.try_recovery().cloned();
-    result.with_origin(Origin {
+    let mut result = result.with_bytes(&messages);
+    let misses_limit = |tag: &SuiteTag| {
+        let assessment = Assessment::from_runs(&tag.suite, slice::from_ref(&result));
+        matches!(assessment, Assessment::NotSolved(_))
+    };
+    if result.has_flooded() || (!result.has_bug() && spec.suite_tags.iter().any(misses_limit)) {
+        let hints = PathHints::default();
+        let traffic = Traffic::of(&messages, run.decoder(), result.counts.operations, &hints);
+        result.evidence.traffic = Some(Arc::new(traffic));
+    }
+    result
+}
+
+/// Returns the result of a run that could not begin. The node is to blame if its program cannot be executed. Any other
+/// error is attributed to the simulator or the test harness.
+pub(crate) fn result_from_error(spec: &TestSpec, seed: Seed, error: &Error) -> RunResult {
+    let cause = if spec.program().is_err() {
+        AbortCause::Node
+    } else if error.is::<CannotSimulate>() {
+        AbortCause::Simulator
+    } else {
+        AbortCause::Harness
+    };
+    RunResult::of_error(cause, error).with_origin(Origin {
         seed: Some(seed.0),
         replay_command: Some(command_line(spec, seed)),
         ..Origin::default()
     })
+}
+
+/// Writes a run that is in memory to the store, and returns the run's directory. Warns if that fails.
+pub(crate) fn store_run(run: &Run) -> Option<PathBuf> {
+    let record = run.metadata(None);
+    let seed = record.seed;
+    match run.store(Path::new("store"), record, Some(report::write_pages)) {
+        Ok(page) => page
+            .parent()
+            .inspect(|run| housekeeping::register_run(run))
+            .map(Path::to_owned),
+        Err(error) => {
+            eprint_line(format_args!(
+                "warning: seed {seed} has no report. {error:#}"
+            ));
+            None
+        }
+    }
 }

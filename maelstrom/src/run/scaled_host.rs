@@ -114,6 +114,10 @@ impl<H: Host> Host for ScaledHost<H> {
         self.inner.needs_start_times()
     }
 
+    fn full_disk(&self) -> Option<String> {
+        self.inner.full_disk()
+    }
+
     fn is_own_limit(&self, error: &Error) -> bool {
         self.inner.is_own_limit(error)
     }

@@ -1,21 +1,16 @@
 //! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
-use eddy_harness::analysis::ending::{Doubt, Ending};
-use eddy_harness::tools::screen::Stream;
 use eddy_harness::tools::stderr::eprint_line;
 
 use super::changed_program::find_failing_variation;
 use super::console::print_fitted;
-use super::last_screen::joined;
-use super::{
-    Crashed, FinishedRun, explain_simulation_only_failure, housekeeping, result_from_error,
-    run_and_check, shrink,
-};
+use super::{explain_simulation_only_failure, housekeeping, print_run, run_and_check, shrink};
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::results::{Bench, RunResult};
 use crate::seed::Seed;
+use crate::simulation::Run;
 use crate::spec::{Output, Reporting, TestSpec};
 
 /// Executes a run, stores its files and prints its results. If the user interrupts the run, the results are still
@@ -23,8 +18,7 @@ use crate::spec::{Output, Reporting, TestSpec};
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`run_and_check`], with one exception: if a node crashes, this function returns a
-/// [`RunResult`] that is marked as aborted.
+/// Returns the same errors as [`run_and_check`].
 pub(crate) fn run_and_print(
     spec: &TestSpec,
     seed: Seed,
@@ -41,56 +35,46 @@ pub(crate) fn run_and_print(
     let output = reporting.output();
     let mut will_shrink = false;
     let mut printed_error_count = None;
-    let on_verdict = |run: &FinishedRun| {
-        let result = run.to_result();
+    let on_verdict = |run: &Run| {
+        if run.abort_cause().is_some() {
+            return;
+        }
+        let result = RunResult::of(run);
         warn_if_simulator_is_at_fault(spec, seed, &result);
         // Print any notes on files now, because the verdict must be the last line of output.
         if let Ok(program) = spec.program() {
             program.note_shared_files(&result, Bench::Eddy);
         }
         housekeeping::warn_if_store_is_large();
-        will_shrink = reporting.shrink && can_shrink(spec, run);
+        will_shrink = reporting.shrink && can_shrink(spec, &result);
         // The report of a large run takes a while to write. Only the other formats wait, because they include its status.
         if output == Output::Summary && !will_shrink {
-            run.print(output);
+            print_run(run, output);
             spec.monitor.status().unfinished = None;
-            printed_error_count = Some(run.write_errors.len());
+            printed_error_count = Some(run.problems.len());
         }
     };
-    let finished = match run_and_check(spec, seed, reporting.verbosity(), output, None, on_verdict)
-    {
-        Err(crash) if crash.is::<Crashed>() => {
-            if let Some(crash) = crash.downcast_ref::<Crashed>() {
-                eprint_line(joined(
-                    &crash.last_screen("eddy: ").lines(Stream::Stderr.size()),
-                ));
-            }
-            let result = result_from_error(spec, seed, &crash);
-            warn_if_simulator_is_at_fault(spec, seed, &result);
-            if reporting.shrink && spec.config.is_simulated() {
-                shrink::shrink_simulated(spec, seed, reporting)?;
-            }
-            return Ok(result);
-        }
-        finished => finished?,
-    };
+    let run = run_and_check(spec, seed, reporting.verbosity(), output, None, on_verdict)?;
+    let result = RunResult::of(&run);
     if let Some(count) = printed_error_count {
-        for problem in &finished.write_errors[count..] {
+        for problem in &run.problems[count..] {
             print_fitted(&format!("warning: {problem}"));
         }
     } else if will_shrink {
-        shrink_and_print(spec, seed, &finished, reporting, workbench)?;
+        shrink_and_print(spec, seed, &run, reporting, workbench)?;
     } else {
-        finished.print(output);
+        print_run(&run, output);
     }
-    let mut result = finished.to_result();
+    if result.abort_cause().is_some() {
+        warn_if_simulator_is_at_fault(spec, seed, &result);
+        if reporting.shrink && spec.config.is_simulated() {
+            shrink::shrink_simulated(spec, seed, reporting)?;
+        }
+    }
     if let Some(warnings) = result.denied_warnings() {
         eprint_line(format_args!(
             "eddy: the run is valid, but --deny-warnings fails it:\n{warnings}"
         ));
-    }
-    if finished.is_interrupted {
-        result = result.excuse(|statement| Ending::Inconclusive(Doubt::Interrupted(statement)));
     }
     Ok(result)
 }
@@ -106,9 +90,9 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
     }
 }
 
-fn can_shrink(spec: &TestSpec, run: &FinishedRun) -> bool {
-    let has_failed = run.results.verdict() == Verdict::Invalid
-        || (spec.config.is_simulated() && run.to_result().bug_warning().is_some());
+fn can_shrink(spec: &TestSpec, run: &RunResult) -> bool {
+    let has_failed = run.verdict() == Some(Verdict::Invalid)
+        || (spec.config.is_simulated() && run.bug_warning().is_some());
     has_failed && spec.session.cancellation.check().is_ok()
 }
 
@@ -116,13 +100,13 @@ fn can_shrink(spec: &TestSpec, run: &FinishedRun) -> bool {
 fn shrink_and_print(
     spec: &TestSpec,
     seed: Seed,
-    finished: &FinishedRun,
+    finished: &Run,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<()> {
     let output = reporting.output();
-    let directory = finished.directory.display();
-    let problem = if finished.results.verdict() == Verdict::Invalid {
+    let directory = finished.directory().unwrap_or("".as_ref()).display();
+    let problem = if finished.results().verdict() == Verdict::Invalid {
         "is invalid"
     } else {
         "shows a bug"
@@ -131,9 +115,9 @@ fn shrink_and_print(
     if !spec.config.is_simulated() {
         let smallest =
             shrink::shrink_real_time(spec, seed, finished, reporting.shrink_for, workbench);
-        smallest.as_ref().unwrap_or(finished).print(output);
+        print_run(smallest.as_ref().unwrap_or(finished), output);
     } else if !shrink::shrink_simulated(spec, seed, reporting)? {
-        finished.print(output);
+        print_run(finished, output);
     }
     Ok(())
 }

@@ -2,29 +2,26 @@
 
 use std::path::{Path, PathBuf};
 
-use super::FinishedRun;
 use super::as_maelstrom;
 use super::closing::{bug_notice, last_line};
 use super::console::print;
-use super::details::rest_of_exchange;
+use super::details::{detail_lines, rest_of_exchange};
 use super::last_screen::{LastScreen, Line, joined};
 use crate::check::{Availability, Breach, Results, Verdict};
 use crate::results::{
     Refusals, RunResult, evidence_lines, format_handler_problems, summarize_by_kind,
 };
-use crate::simulation::Warning;
+use crate::simulation::{Run, Warning, WarningKind};
 use crate::spec::{Output, own_program_name};
-use crate::stored::{Disagreement, describe_slowest_value};
+use crate::stored::describe_slowest_value;
 use crate::table::{LINE_WIDTH, wrap_text};
 use eddy_harness::analysis::explanation::warning_with_operation;
 use eddy_harness::check::lookup::{connected_latency, stable_latency, value_at};
-use eddy_harness::run::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary};
+use eddy_harness::run::store::{MESSAGES_FILE, NET_JOURNAL, RunDirectory};
 use eddy_harness::tools::screen::Stream;
-use eddy_harness::tools::stacks::Stacks;
 use eddy_harness::tools::stderr::eprint_line;
 use eddy_harness::tools::terminal::Color;
 use eddy_harness::tools::text::{self, counted, cut_off};
-use serde_json::Value as Json;
 
 /// The checkers' reports are cut off where a summary would exceed this many lines. The description, the metrics and
 /// the commands count as one each, so that paths do not change the findings. They usually wrap to about five more.
@@ -43,52 +40,122 @@ const MOVES_MAX: usize = 7;
 /// The maximum number of warnings in a summary.
 const WARNINGS_MAX: usize = 4;
 
-/// The summary of a checked run or history.
-pub(crate) struct ConsoleSummary<'a> {
-    /// The parameters, the history and the warnings of the run.
-    pub run: &'a RunSummary<'a>,
-    pub results: &'a Results,
-    /// How the run ended.
-    pub result: &'a RunResult,
-    /// Where the nodes waited at the end.
-    pub stacks: &'a Stacks,
-    /// Other problems, such as files that could not be written.
-    pub problems: &'a [String],
-    /// The path of the run's HTML report, if there is one.
-    pub page: Option<PathBuf>,
-    /// The directory of the run, if there is one.
-    pub directory: Option<&'a Path>,
-    /// Maelstrom's verdict on the same run, if that differs.
-    pub disagreement: Option<&'a Disagreement>,
-}
-
-impl FinishedRun {
-    /// Prints the results of the run.
-    pub(crate) fn print(&self, output: Output) {
-        let summary = ConsoleSummary {
-            run: &self.summary(),
-            results: &self.results,
-            stacks: &self.stacks,
-            problems: &self.write_errors,
-            page: self.page(),
-            directory: Some(&self.directory),
-            result: &self.to_result(),
-            disagreement: None,
-        };
-        summary.print(output, || self.to_json());
+/// Prints the results of a run that has just ended, or why it has aborted.
+pub(crate) fn print_run(run: &Run, output: Output) {
+    let Some(cause) = run.abort_cause() else {
+        return print_summary(run, &file_problems(run), output);
+    };
+    let result = RunResult::of(run);
+    if cause.is_in_harness() || result.is_harness_error() {
+        eprint_line(format_args!(
+            "eddy: {}",
+            result.explanation().unwrap_or_default()
+        ));
+    } else {
+        eprint_line(joined(
+            &abort_screen(run, &result).lines(Stream::Stderr.size()),
+        ));
     }
 }
 
-impl ConsoleSummary<'_> {
-    /// Prints the results in the format `output`. `json` is called only for `Output::Json`. A summary is
-    /// colored if standard output is a terminal.
-    pub(crate) fn print(&self, output: Output, json: impl FnOnce() -> Json) {
+/// Returns why the nodes have aborted a run, their last output and stacks, the warnings, and the commands.
+fn abort_screen(run: &Run, result: &RunResult) -> LastScreen {
+    let reason = run.results().abort_reason().unwrap_or_default();
+    let mut lines = reason.lines().map(str::to_owned);
+    let headline = format!(
+        "eddy: the run aborted. {}",
+        lines.next().unwrap_or_default()
+    );
+    let mut warnings = result.warnings.clone();
+    warnings.retain(|warning| !result.reason_covers(warning));
+    let warnings = [summarize_by_kind(&warnings, reason), file_problems(run)].concat();
+    let replay = run.command().map(|command| format!("replay: {command}"));
+    let analysis = run.directory().map(Path::display).map(|path| {
+        let eddy = own_program_name();
+        format!("The operations until then are in {path}; check them with: {eddy} analyze {path}")
+    });
+    LastScreen {
+        result: vec![Line::plain(headline)],
+        details: lines
+            .chain(result.anomaly_before_abort())
+            .chain(detail_lines(result))
+            .chain(warning_lines(&warnings))
+            .collect(),
+        footer: replay
+            .into_iter()
+            .chain(analysis)
+            .map(Line::plain)
+            .collect(),
+    }
+}
+
+/// Returns a line for each file of a run that is missing, on purpose or not.
+pub(super) fn file_problems(run: &Run) -> Vec<String> {
+    let omission = run
+        .directory()
+        .filter(|path| RunDirectory::open(path).omits_json_history())
+        .map(|path| {
+            format!(
+                "the history is too large to be stored as history.jsonl too; print it with: {} export history {}",
+                own_program_name(),
+                path.display()
+            )
+        });
+    omission.into_iter().chain(run.problems.clone()).collect()
+}
+
+/// Prints the results of a run or a history in the format `output`. A summary also has the `problems`, and is colored if
+/// standard output is a terminal.
+pub(crate) fn print_summary(run: &Run, problems: &[String], output: Output) {
+    ConsoleSummary::new(run, problems).print(output);
+}
+
+/// Returns the first [`WARNINGS_MAX`] warnings, and a count of the rest.
+fn warning_lines(warnings: &[String]) -> Vec<String> {
+    let mut lines: Vec<String> = warnings
+        .iter()
+        .take(WARNINGS_MAX)
+        .map(|warning| truncate_line(&format!("warning: {warning}")))
+        .collect();
+    let hidden_count = warnings.len().saturating_sub(WARNINGS_MAX);
+    if hidden_count > 0 {
+        lines.push(format!(
+            "… and {hidden_count} more warnings, in results.json"
+        ));
+    }
+    lines
+}
+
+struct ConsoleSummary<'a> {
+    run: &'a Run,
+    results: &'a Results,
+    result: RunResult,
+    /// Other problems, such as files that could not be written.
+    problems: &'a [String],
+    /// The path of the run's HTML report, if there is one.
+    page: Option<PathBuf>,
+}
+
+impl<'a> ConsoleSummary<'a> {
+    fn new(run: &'a Run, problems: &'a [String]) -> ConsoleSummary<'a> {
+        let result = RunResult::of(run);
+        let earlier_page = || result.report_path().filter(|path| path.is_file());
+        ConsoleSummary {
+            run,
+            results: run.results(),
+            page: run.page().map(Path::to_owned).or_else(earlier_page),
+            result,
+            problems,
+        }
+    }
+
+    fn print(&self, output: Output) {
         match output {
             Output::Json => {
                 if let Some(notice) = self.bug_notice() {
                     eprint_line(notice);
                 }
-                return print(&format!("{:#}", json()));
+                return print(&format!("{:#}", self.run.to_json()));
             }
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
             Output::Verbose if as_maelstrom::is_enabled() => {
@@ -96,11 +163,11 @@ impl ConsoleSummary<'_> {
                 let mut lines = self.lines();
                 lines.truncate(lines.len() - 1 - usize::from(self.bug_notice().is_some()));
                 eprint_line(joined(&lines));
-                return as_maelstrom::print_conclusion(self.results, self.result);
+                return as_maelstrom::print_conclusion(self.results, &self.result);
             }
             Output::Verbose => {
                 print(&format!("{:#}\n", self.results));
-                if let Some(paragraph) = describe_slowest_value(self.result, "") {
+                if let Some(paragraph) = describe_slowest_value(&self.result, "") {
                     print(&format!("{paragraph}\n"));
                 }
             }
@@ -114,7 +181,7 @@ impl ConsoleSummary<'_> {
     fn lines(&self) -> Vec<Line> {
         let verdict = self.results.verdict();
         let mut lines = vec![
-            Line::plain(self.run.description.to_owned()),
+            Line::plain(self.run.description().to_owned()),
             Line::plain(self.metrics_line()),
         ];
         let targets = self.results.targets().iter().cloned().map(Line::plain);
@@ -143,11 +210,12 @@ impl ConsoleSummary<'_> {
     /// Returns the verdict and the reasons for it: a crash, a protocol error and Eddy's own diagnosis.
     fn result_lines(&self, verdict: Verdict) -> Vec<Line> {
         let mut lines = vec![self.verdict_heading(verdict)];
-        if let Some(disagreement) = self.disagreement {
+        if let Some(disagreement) = self.run.disagreement() {
             lines.push(Line::colored(Color::Yellow, disagreement.to_string()));
         }
         if self.result.is_inconclusive()
-            && !self.results.is_interrupted()
+            && (!self.results.is_interrupted()
+                || self.result.warning(WarningKind::FullDisk).is_some())
             && let Some(doubt) = self.result.cause()
         {
             lines.push(Line::colored(Color::Yellow, doubt));
@@ -172,10 +240,11 @@ impl ConsoleSummary<'_> {
         if self.bug_notice().is_some() {
             return Line::colored(Color::Red, format!("{name}, but with a bug"));
         }
-        if verdict == Verdict::Invalid && self.result.is_untested() {
+        let is_untested = verdict == Verdict::Invalid && self.result.is_untested();
+        if is_untested || self.result.ending().blames_harness() {
             return Line::colored(Color::Yellow, "INCONCLUSIVE".to_owned());
         }
-        let refusals = [Refusals::count(self.run.history)];
+        let refusals = [Refusals::count(self.run.history())];
         match format_handler_problems(&self.warnings_without(Breach::causes), &refusals) {
             Some(problems) if verdict == Verdict::Valid => {
                 Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
@@ -186,7 +255,7 @@ impl ConsoleSummary<'_> {
 
     /// Returns the run's warnings, except for those that have this relation to a protocol error.
     fn warnings_without(&self, relation: fn(&Breach, &Warning) -> bool) -> Vec<Warning> {
-        let mut warnings = self.run.warnings.to_vec();
+        let mut warnings = self.run.warnings().to_vec();
         warnings.retain(|warning| {
             !self
                 .results
@@ -203,18 +272,18 @@ impl ConsoleSummary<'_> {
         if verdict != Verdict::Valid {
             texts.extend(self.next_steps());
         }
-        if let Some(command) = self.run.command {
+        if let Some(command) = self.run.command() {
             texts.push(format!("replay: {command}"));
         }
         if let Some(page) = &self.page {
             texts.push(format!("report: {}", page.display()));
-        } else if let Some(directory) = self.directory {
+        } else if let Some(directory) = self.run.directory() {
             texts.push(format!("files:  {}", directory.display()));
         }
 
         let mut lines: Vec<Line> = texts.into_iter().map(Line::plain).collect();
-        let mut last_line = last_line(self.result);
-        if self.result.reported_verdict() == Verdict::Valid && self.disagreement.is_some() {
+        let mut last_line = last_line(&self.result);
+        if self.result.reported_verdict() == Verdict::Valid && self.run.disagreement().is_some() {
             last_line = format!("Eddy's verdict on the history: {last_line}");
         }
         if let Some(notice) = self.bug_notice() {
@@ -224,40 +293,31 @@ impl ConsoleSummary<'_> {
         lines
     }
 
-    /// Returns the first [`WARNINGS_MAX`] warnings that the explanation does not cover, and a count
-    /// of the rest.
+    /// Returns the warnings that the explanation does not cover.
     fn warning_lines(&self) -> Vec<String> {
-        let covered = self.results.covered_warnings(self.stacks);
+        let covered = self.results.covered_warnings(self.run.stacks());
         let mut warnings = self.warnings_without(Breach::covers);
-        warnings.retain(|warning| !covered.contains(&warning.kind));
+        let is_spoiled = self.result.ending().blames_harness();
+        warnings.retain(|warning| {
+            !covered.contains(&warning.kind) && !(is_spoiled && self.result.reason_covers(warning))
+        });
         let warnings = [
             summarize_by_kind(&warnings, &self.headline().unwrap_or_default()),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
         .concat();
-        let mut lines: Vec<String> = warnings
-            .iter()
-            .take(WARNINGS_MAX)
-            .map(|warning| truncate_line(&format!("warning: {warning}")))
-            .collect();
-        let hidden_count = warnings.len().saturating_sub(WARNINGS_MAX);
-        if hidden_count > 0 {
-            lines.push(format!(
-                "… and {hidden_count} more warnings, in results.json"
-            ));
-        }
-        lines
+        warning_lines(&warnings)
     }
 
     /// Returns the lines that suggest where to look after a failure.
     fn next_steps(&self) -> Vec<String> {
         let program = own_program_name();
-        let workload = self.run.workload.name();
+        let workload = self.run.workload();
         let mut lines = vec![format!(
             "next:   {program} workloads {workload}  # the messages, and what the checker requires"
         )];
-        let Some(directory) = self.directory else {
+        let Some(directory) = self.run.directory() else {
             return lines;
         };
         let has_messages = [MESSAGES_FILE, NET_JOURNAL]
@@ -276,7 +336,7 @@ impl ConsoleSummary<'_> {
 
     /// Returns the [`bug_notice`], unless Maelstrom has checked the run and reached another verdict than Eddy's checkers.
     fn bug_notice(&self) -> Option<String> {
-        bug_notice(self.result).filter(|_| self.disagreement.is_none())
+        bug_notice(&self.result).filter(|_| self.run.disagreement().is_none())
     }
 
     /// Returns the sentence above the exchange: Eddy's diagnosis, or else the warning whose operations the exchange shows.
@@ -289,7 +349,7 @@ impl ConsoleSummary<'_> {
         if has_other_headline || self.results.exchange().is_empty() {
             return None;
         }
-        let warning = warning_with_operation(self.run.warnings)?;
+        let warning = warning_with_operation(self.run.warnings())?;
         Some(format!("A warning proves a bug: {}.", warning.first))
     }
 
@@ -297,16 +357,16 @@ impl ConsoleSummary<'_> {
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let abort_lines = self.results.abort_reason().unwrap_or_default().lines();
         let mut lines = Vec::from_iter(abort_lines.skip(1).map(str::to_owned));
-        lines.extend(self.results.stack_lines(self.stacks));
-        lines.extend(self.stacks.note());
+        lines.extend(self.results.stack_lines(self.run.stacks()));
+        lines.extend(self.run.stacks().note());
         lines.extend(
-            evidence_lines(self.results, self.stacks)
+            evidence_lines(self.results, self.run.stacks())
                 .iter()
                 .map(|line| wrap_text(line, "")),
         );
         let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
         let filter = self.results.exchange().filter();
-        lines.extend(rest_of_exchange(self.directory, filter.as_deref()));
+        lines.extend(rest_of_exchange(self.run.directory(), filter.as_deref()));
         if self.results.is_explained_by_breach() && !self.results.is_interrupted() {
             return lines;
         }
@@ -354,7 +414,7 @@ impl ConsoleSummary<'_> {
         let Some(end_time) = end_time else {
             return Vec::new();
         };
-        let mut moves = eddy_harness::cluster::trace::adversary_moves(self.run.history);
+        let mut moves = eddy_harness::cluster::trace::adversary_moves(self.run.history());
         moves.retain(|adversary_move| adversary_move.at <= end_time);
         if moves.is_empty() {
             return Vec::new();
@@ -402,7 +462,7 @@ impl ConsoleSummary<'_> {
             let msgs_per_op = rounded(msgs_per_op);
             text += &format!(", {msgs_per_op} messages between servers per operation");
         }
-        let latencies = self.run.history.ok_latencies(None);
+        let latencies = self.run.history().ok_latencies(None);
         let latency_ms = |quantile| latencies.quantile_ms(quantile).map(rounded);
         if let (Some(median), Some(p99), Some(max)) =
             (latency_ms(0.5), latency_ms(0.99), latency_ms(1.0))
@@ -473,33 +533,18 @@ fn rounded(number: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check;
-    use crate::workload::{GSet, Settings};
-    use eddy_checkers::notation::history;
+    use crate::run::example_run;
+    use eddy_harness::run::phases::Outcome;
 
     fn lines(text: &str, warnings: &[Warning], problems: &[String]) -> Vec<String> {
-        let history = history(text);
-        let results = check::check(&history, &GSet, &Settings::with_unknown_nodes(&GSet), None);
-        let run = RunSummary {
-            workload: crate::workload::Decoder::of(&GSet),
-            description: "a test",
-            command: Some("eddy test -w g-set"),
-            history: &history,
-            journal: None,
-            failure: None,
-            warnings,
-        };
-        let summary = ConsoleSummary {
-            run: &run,
-            results: &results,
-            stacks: &Stacks::default(),
-            problems,
-            page: Some("store/index.html".into()),
-            directory: Some(Path::new("store")),
-            result: &RunResult::checked_without_stacks(&results, &history, warnings),
-            disagreement: None,
-        };
-        summary.lines().into_iter().map(|line| line.text).collect()
+        let history = eddy_checkers::notation::history(text);
+        let outcome = Outcome::of_history(history, warnings.to_vec());
+        let mut run = example_run(Default::default())
+            .in_directory(Path::new("store"))
+            .check(outcome);
+        run.expect_report(&RunDirectory::open(Path::new("store")));
+        let lines = ConsoleSummary::new(&run, problems).lines();
+        lines.into_iter().map(|line| line.text).collect()
     }
 
     #[test]
@@ -534,7 +579,7 @@ mod tests {
     fn proven_bug_fails_a_valid_run() {
         let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
         let warning = Warning {
-            kind: crate::simulation::WarningKind::TwoLeaders,
+            kind: WarningKind::TwoLeaders,
             node: None,
             count: 1,
             first: "n0 and n1 lead term 2".to_owned(),

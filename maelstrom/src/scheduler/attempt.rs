@@ -4,13 +4,14 @@ use std::slice;
 use std::thread;
 
 use anyhow::Result;
-use eddy_harness::analysis::ending::{Doubt, Ending, Failure, Statement};
+use eddy_harness::analysis::ending::Failure;
 use eddy_harness::cluster::host::{CancelReason, Interrupted, Interrupts};
 use eddy_harness::tools::progress::print_above;
 
 use super::board::Board;
 use super::maelstrom::Maelstrom;
 use super::{Job, Purpose, RunPreferences};
+use crate::check::AbortCause;
 use crate::results::{Assessment, Bench, MachineLoad, Origin, RunResult};
 use crate::run;
 use crate::seed::Seed;
@@ -37,7 +38,9 @@ impl Job {
         let mut result = match attempt {
             Ok(result) => result,
             Err(error) if error.is::<Interrupted>() => return None,
-            Err(error) if self.bench == Bench::Maelstrom => RunResult::harness_error(&error),
+            Err(error) if self.bench == Bench::Maelstrom => {
+                RunResult::of_error(AbortCause::Harness, &error)
+            }
             Err(error) => run::result_from_error(spec, seed, &error),
         };
         if self.bench != Bench::Simulated {
@@ -52,12 +55,7 @@ impl Job {
         {
             let failure = result.reason();
             let headline = format!("{}. {caveat}", failure.trim_end_matches('.'));
-            result = result.excuse(|statement| {
-                Ending::Inconclusive(Doubt::OnlyInSimulation(Statement {
-                    headline,
-                    ..statement
-                }))
-            });
+            result.revise(|observations, _| observations.real_time_finding = Some(headline));
         }
         if let Ok(program) = spec.program() {
             program.note_shared_files(&result, self.bench);

@@ -221,7 +221,7 @@ impl Job {
 fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, String> {
     if let Purpose::Show(..) = task.purpose {
         // As in Maelstrom, each run is different unless the user gives a seed.
-        return SeedList::of(spec, 1, Some(spec.config.first_seed().0));
+        return SeedList::of(spec, 1, Some(spec.config.first_seed().0), false);
     }
     let default_count = if spec.config.seed.is_some() {
         1
@@ -232,7 +232,8 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
     } else {
         1
     };
-    SeedList::of(spec, default_count, spec.config.seed)
+    let is_assessed = matches!(task.purpose, Purpose::Assess(_));
+    SeedList::of(spec, default_count, spec.config.seed, is_assessed)
 }
 
 /// Returns whether a suite needs several seeds. It does if it looks for bugs, because it is a challenge or its goals
@@ -280,6 +281,23 @@ mod tests {
         assert_eq!(seeds("--seed 3"), [3]);
         // This huge interval makes every seed weak. In that case, no seeds are skipped.
         assert_eq!(seeds("--seeds 2 --nemesis-interval 100000000"), [1, 2]);
+    }
+
+    #[test]
+    fn partitions_that_the_user_adds_cut_a_link_in_every_seed() {
+        let spec = TestSpec::example("-w kafka --node-count 2 --time-limit 20 --nemesis partition")
+            .unwrap();
+        assert!(!spec.exercises_partitions(Seed(1)));
+        for count in [1, 5] {
+            let options = format!("--nemesis partition --seeds {count}");
+            let seeds = seeds("5c", &options, None).unwrap();
+            assert_eq!(seeds.len(), count);
+            assert!(
+                seeds
+                    .into_iter()
+                    .all(|seed| spec.exercises_partitions(Seed(seed)))
+            );
+        }
     }
 
     #[test]

@@ -1,20 +1,16 @@
 //! Handles the further run of a suite that must also stay correct under partitions, as Fly.io's 3d and 3e must.
 //!
-//! That run has no limits, and its metrics are not shown. It is left out if the test has failed without it, or if the
-//! user's options change the test.
-
-use std::fs;
-use std::path::Path;
+//! That run has no limits, and its metrics are not shown. It is left out if the test's own runs have shown a bug, or if the
+//! user's options change the test. It is stored only if it does not pass, because `store/latest`, and every command that
+//! takes the newest run, would otherwise mean it.
 
 use anyhow::Result;
-use eddy_harness::run::store::{MAELSTROM_STORE, RunDirectory};
 
 use super::series::{Series, own_series};
 use super::{HarnessChoice, Job, Purpose, RunPreferences, SeedList, Storage, Task};
 use crate::Workbench;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Bench, SuiteResult};
 use crate::seed::Seed;
-use crate::stored::find_runs;
 use crate::suite::{GoalPolicy, Suite};
 
 impl Job {
@@ -71,65 +67,44 @@ impl HarnessChoice {
     pub(super) fn result_of(&self, job_index: usize, all_series: &[Series<'_>]) -> SuiteResult {
         let job = &self.jobs[job_index];
         let mut result = all_series[own_series(job_index, all_series)].result(job);
-        if let Some(index) = self.partition_series(job_index, all_series)
+        if let Some(index) = dependent_series(job_index, all_series)
             && let Some(partition_run) = &job.partition_run
         {
             let mut part = all_series[index].result(partition_run);
             // The runs may be those of another suite, which has a deadline.
-            part.runs.iter_mut().for_each(RunResult::lift_deadline);
+            for run in part
+                .runs
+                .iter_mut()
+                .filter(|run| run.has_only_late_values())
+            {
+                run.revise(|observations, _| observations.rules.looks_only_for_bugs = true);
+            }
+            let is_needed = result.is_correct();
+            let known_bugs = result.other_bugs().len();
             result.with_partitions = Some(Box::new(part));
+            // A run that had begun before it became needless still counts if it has found something new.
+            if !is_needed && result.other_bugs().len() == known_bugs {
+                result.with_partitions = None;
+            }
         }
         result
     }
 
-    /// Returns the index of the series with a job's run with partitions, unless the job's own runs have failed it. A
-    /// ranking still needs that run, because it also assesses the program by other limits.
+    /// Returns the index of the series with a job's run with partitions, unless the job's own runs have shown a bug.
     pub(super) fn partition_series(
         &self,
         job_index: usize,
         all_series: &[Series<'_>],
     ) -> Option<usize> {
-        let job = &self.jobs[job_index];
-        let index = all_series
-            .iter()
-            .position(|series| series.dependent_indices.contains(&job_index))?;
-        let own_result = all_series[own_series(job_index, all_series)].result(job);
-        let may_be_ranked = matches!(job.purpose, Purpose::Assess(Storage::Nothing));
-        (!own_result.fails_in_own_runs() || (may_be_ranked && own_result.is_correct()))
-            .then_some(index)
-    }
-
-    /// Deletes the stored runs with partitions that decide no test. Only a simulated run can wait to be stored until it
-    /// has failed. Otherwise `store/latest`, and every command that takes the newest run, would mean such a run.
-    pub(super) fn remove_partition_runs_that_passed(&self, all_series: &mut [Series<'_>]) {
-        let store = Path::new("store");
-        for index in 0..all_series.len() {
-            let decides = |&job_index: &usize| {
-                let result = self.result_of(job_index, all_series);
-                result.partition_problem().is_some()
-            };
-            let series = &all_series[index];
-            if !series.job_indices.is_empty() || series.dependent_indices.iter().any(decides) {
-                continue;
-            }
-            for run in &mut all_series[index].runs {
-                // A run that stays only takes space.
-                run.origin
-                    .directory
-                    .take_if(|directory| fs::remove_dir_all(directory).is_ok());
-            }
-            let is_stored = all_series[index].job.bench != Bench::Simulated;
-            if is_stored && let Some(newest) = find_runs(store).first() {
-                relink(newest, store);
-                relink(newest, &store.join(MAELSTROM_STORE));
-            }
-        }
+        let own_runs = &all_series[own_series(job_index, all_series)];
+        dependent_series(job_index, all_series)
+            .filter(|_| own_runs.result(&self.jobs[job_index]).is_correct())
     }
 }
 
-/// Points the links of `store` at `run`, if the run is in that store.
-fn relink(run: &Path, store: &Path) {
-    let workload = run.parent().and_then(Path::file_name).unwrap_or_default();
-    // The run has already reported a store whose links cannot be written.
-    RunDirectory::open(run).link_from(store, &workload.to_string_lossy());
+/// Returns the index of the series with a job's run with partitions.
+fn dependent_series(job_index: usize, all_series: &[Series<'_>]) -> Option<usize> {
+    all_series
+        .iter()
+        .position(|series| series.dependent_indices.contains(&job_index))
 }

@@ -32,7 +32,7 @@ pub(crate) enum Purpose {
 }
 
 /// Specifies which simulated runs are stored on disk. A simulated run can be replayed from its seed, but a real-time
-/// run cannot, so real-time runs are always stored.
+/// run cannot, so a test's own real-time runs are always stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Storage {
     /// No runs.
@@ -64,6 +64,10 @@ impl Purpose {
             Purpose::Assess(Storage::Everything) => run::run_and_store(spec, seed),
             Purpose::Assess(Storage::FirstAndFailed) if is_first => run::run_and_store(spec, seed),
             Purpose::Assess(_) if spec.config.is_simulated() => run::run_in_memory(spec, seed),
+            // The further run with partitions.
+            Purpose::Assess(_) if spec.looks_only_for_bugs => {
+                run::run_and_store_unless_passed(spec, seed)
+            }
             Purpose::Assess(_) | Purpose::Survey => run::run_and_store(spec, seed),
         }
     }

@@ -166,7 +166,6 @@ impl HarnessChoice {
             }
             scheduler.wait_for_capacity(Demand::WHOLE_MACHINE)
         })?;
-        self.remove_partition_runs_that_passed(&mut scheduler.series);
         self.collect_results(&scheduler.series, board, start_time)
     }
 
@@ -348,7 +347,7 @@ impl<'a> Scheduler<'a, '_> {
         Some(format!("The program did not start in {label}."))
     }
 
-    /// Says why a run with partitions is not needed, if all tests that require it have failed without it.
+    /// Says why a run with partitions is not needed, if all tests that require it have shown a bug without it.
     fn known_failure(&self, series_index: usize) -> Option<String> {
         let series = &self.series[series_index];
         let has_failed = |&job_index: &usize| {

@@ -39,7 +39,8 @@ pub(crate) struct SeedList {
 impl SeedList {
     /// Returns the seeds for a test. The test may specify a range of seeds, a number of seeds, or neither. A range is
     /// used as is. Without a range, the seeds start at `first_seed` (1 by default). If the test specifies neither, it
-    /// gets `default_count` seeds.
+    /// gets `default_count` seeds. `is_assessed` is false for `eddy test -w`, whose `--seeds N` runs seeds 1 to N unless
+    /// its options are those of a challenge.
     ///
     /// # Errors
     ///
@@ -48,6 +49,7 @@ impl SeedList {
         spec: &TestSpec,
         default_count: u64,
         first_seed: Option<u64>,
+        is_assessed: bool,
     ) -> Result<SeedList, String> {
         let config = &spec.config;
         let (seeds, may_skip_weak_seeds) = match (&config.seeds, config.test_count) {
@@ -57,7 +59,9 @@ impl SeedList {
                      --test-count"
                 ));
             }
-            (Some(seeds @ Seeds::Count(_)), None) => (seeds, !spec.challenges().is_empty()),
+            (Some(seeds @ Seeds::Count(_)), None) => {
+                (seeds, is_assessed || !spec.challenges().is_empty())
+            }
             (Some(range), None) => (range, false),
             (None, count) => (&Seeds::Count(count.unwrap_or(default_count)), true),
         };

@@ -6,12 +6,10 @@
 //! seed to `eddy test -w NAME --swarm`.
 
 use std::slice;
-use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::analysis::ending::{Conclusion, Ending, Excuse};
+use eddy_harness::analysis::ending::{Conclusion, Statement};
 use eddy_harness::cluster::host::{CancelReason, Interrupted};
-use eddy_harness::tools::stderr::eprint_line;
 
 use super::swarm::{Requirements, Strategy};
 use super::{Purpose, Task, overload, purpose};
@@ -154,7 +152,7 @@ impl Strategies {
     /// control test's result instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run_once(spec, seed)?;
-        if result.is_discarded() || !result.is_inconclusive() {
+        if result.verdict().is_none() || result.is_harness_error() || !result.is_inconclusive() {
             return Ok(result);
         }
         let sampled_settings = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
@@ -169,7 +167,7 @@ impl Strategies {
         if cancel_reason.is_some_and(|reason| reason > CancelReason::EnoughFailures) {
             return Err(Interrupted.into());
         }
-        if control_run.is_discarded() {
+        if control_run.is_discarded() || control_run.is_harness_error() {
             return Ok(control_run);
         }
         // Treat the control test as passed if its only problem is that some values arrived after the final reads.
@@ -179,7 +177,10 @@ impl Strategies {
         if control.config.simulate {
             purpose::replay_and_store(&control, seed, &mut control_run);
         }
-        control_run.introduce_statement("This cluster fails even without faults");
+        let problem = control_run.problem().unwrap_or_default();
+        let statement =
+            Statement::new(format!("This cluster fails even without faults: {problem}"));
+        control_run.revise(|observations, _| observations.statement = Some(statement));
         Ok(control_run)
     }
 
@@ -188,17 +189,12 @@ impl Strategies {
         if spec.config.simulate {
             return run::run_in_memory(spec, seed);
         }
-        let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, was_overloaded) = overload::with_overload_detection(&spec.monitor, || {
-            plan.run_in_real_time(plan.runner_plan())
-        });
+        let (run, was_overloaded) =
+            overload::with_overload_detection(&spec.monitor, || run::perform_in_memory(spec, seed));
         let run = run?;
-        let mut result = run::result_from_in_memory_run(spec, seed, &run);
-        result.counts.virtual_time = Duration::ZERO;
-        if was_overloaded && result.conclusion() != Conclusion::Passed {
-            // The overload may be to blame.
-            result = result.excuse(|_| Ending::NotCounted(Excuse::Overloaded));
-        } else if result.has_bug() && !result.has_only_late_values() {
+        let mut result = run::result_in_test(&run, spec)?;
+        result.revise(|observations, _| observations.was_overloaded = was_overloaded);
+        if result.has_bug() && !result.has_only_late_values() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
             // `store/latest`. Late values in the control test do not end the search.
             let is_first_bug = spec
@@ -208,13 +204,7 @@ impl Strategies {
             if !is_first_bug {
                 return Err(Interrupted.into());
             }
-            result.origin.directory = run::store_run(&plan, &run)
-                .inspect_err(|error| {
-                    eprint_line(format_args!(
-                        "warning: seed {seed} has no report. {error:#}"
-                    ))
-                })
-                .ok();
+            result.origin.directory = run::store_run(&run);
         }
         Ok(result)
     }

@@ -67,7 +67,7 @@ pub(crate) struct TestConfig {
 
     /// Run N seeds, or seeds A to B, in parallel
     ///
-    /// Seeds start at 1, or at --seed. If a challenge's official test has partitions, Eddy skips seeds that would not
+    /// Seeds start at 1, or at --seed. If a named test has partitions, Eddy skips seeds that would not
     /// exercise them. With -w, failures are grouped by anomaly, and --simulate is implied unless --swarm is given.
     /// To repeat a -w test in real time, use --test-count.
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true, conflicts_with_all = ["test_count", "shrunk"], display_order = 3)]

@@ -27,7 +27,7 @@ pub(crate) use args::TestArgs;
 pub(crate) use command_line::shell_quote;
 pub(crate) use command_line::{
     command_line, command_line_without_seed, own_program_name, own_program_name_elsewhere,
-    with_flag,
+    set_own_program_name, with_flag,
 };
 pub(crate) use config::{RUNS_HEADING, TestConfig};
 pub(crate) use official::{Conditions, OfficialTest, displayed_options, official_tests};
@@ -46,7 +46,6 @@ use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, DataModel, Settings};
 use eddy_harness::generator::Access;
-use eddy_harness::run::check::Rules;
 use eddy_harness::tools::text::counted;
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
@@ -80,7 +79,7 @@ pub(crate) struct TestSpec {
     pub message_limit: Option<u64>,
     /// Whether a real-time run continues in a message storm, because it must end with the verdict that Maelstrom gives.
     pub outlasts_storms: bool,
-    /// See [`Rules::looks_only_for_bugs`].
+    /// See [`PassRules::looks_only_for_bugs`](crate::check::PassRules::looks_only_for_bugs).
     pub looks_only_for_bugs: bool,
     /// The command that the test belongs to.
     pub session: Session,
@@ -100,14 +99,6 @@ impl TestSpec {
     ) -> anyhow::Result<TestSpec> {
         let (config, _) = TestArgs::parse(arguments, workbench)?.into_parts();
         config.resolve(workbench).map_err(anyhow::Error::msg)
-    }
-
-    /// Returns the rules by which the runs of this test end.
-    pub(crate) fn rules(&self) -> Rules {
-        Rules {
-            looks_only_for_bugs: self.looks_only_for_bugs,
-            denies_warnings: self.config.deny_warnings,
-        }
     }
 
     /// Returns the build that the session tests.

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::SuiteTag;
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
+use crate::check::PassRules;
 use crate::nemesis::{Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
@@ -154,6 +155,10 @@ impl RunPlan<'_> {
                 self.outages()
             },
             requires_failover: config.require_failover,
+            rules: PassRules {
+                looks_only_for_bugs: self.test.looks_only_for_bugs,
+                denies_warnings: config.deny_warnings,
+            },
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
         if let Some(timeout) = config.init_timeout {

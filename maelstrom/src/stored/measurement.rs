@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::anyhow;
-use eddy_harness::run::store::{MaelstromFailure, RunDirectory, RunRecord};
+use eddy_harness::analysis::run::{BYTES_KEY, read_messages};
+use eddy_harness::run::store::{RunDirectory, RunRecord};
 use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 
-use super::{StoredRun, read_messages};
+use super::StoredRun;
+use crate::check::AbortCause;
 use crate::history::History;
 use crate::results::{
-    BYTES_KEY, Bench, Latencies, Latency, MachineLoad, Metric, RunResult, bytes_per_op,
-    lost_value_count, measure_bytes_per_op, never_seen_count,
+    Bench, Latencies, Latency, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count,
+    never_seen_count,
 };
 use crate::spec::SuiteTag;
 
@@ -36,7 +38,9 @@ pub(crate) enum Status {
 impl Status {
     fn of(result: &RunResult) -> Status {
         let metrics = result.metrics();
-        if metrics.is_some_and(|metrics| lost_value_count(metrics) > 0) {
+        if result.ending().blames_harness() {
+            Status::Unfinished
+        } else if metrics.is_some_and(|metrics| lost_value_count(metrics) > 0) {
             Status::LostValues
         } else if result.has_bug() {
             Status::Failed
@@ -112,14 +116,9 @@ impl Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
         let bench = bench_of(directory, &record);
-        let is_unfinished = run.is_interrupted
-            || matches!(
-                directory.maelstrom_failure(),
-                Some(MaelstromFailure::Harness(_))
-            );
         let result = match &run.result {
-            Some(result) if !is_unfinished => result.clone(),
-            _ => RunResult::harness_error(&anyhow!("the run did not finish")),
+            Some(result) if !run.is_interrupted && !result.is_harness_error() => result.clone(),
+            _ => RunResult::of_error(AbortCause::Harness, &anyhow!("the run did not finish")),
         };
         let name = path.file_name().unwrap_or_default();
         Measurement {
@@ -171,7 +170,7 @@ impl Measurement {
         if lacks_bytes && let Ok(Some(messages)) = read_messages(directory.path(), &history) {
             self.add(
                 &bytes_per_op(),
-                measure_bytes_per_op(&messages, self.operations),
+                messages.server_bytes_per_op(self.operations),
             );
         }
         if lacks_connected_latency

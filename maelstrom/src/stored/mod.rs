@@ -1,26 +1,20 @@
 //! Reads the runs that Eddy or Maelstrom has left in the *store*, the directory in which Eddy saves runs.
 
-mod analysis;
 mod assessment;
 mod columns;
 mod connected;
-mod disagreement;
 mod find;
 mod measurement;
-mod messages;
 mod metrics_log;
 mod run;
 mod slowest_value;
 mod text;
 
-pub(crate) use analysis::{Analysis, Source};
 pub(crate) use assessment::{ASSESSMENTS_FILE, StoredAssessment};
 pub(crate) use columns::LatencyColumn;
 pub(crate) use connected::results_with_connected_latencies;
-pub(crate) use disagreement::Disagreement;
 pub(crate) use find::{find_runs, is_run, is_same_run, real_path, runs_within, store_of};
 pub(crate) use measurement::{Measurement, Status, test_options};
-pub(crate) use messages::{read_message_log, read_messages, read_trace};
 pub(crate) use metrics_log::{Subject, append_to_metrics_log, finished_runs};
 pub(crate) use run::{
     MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,

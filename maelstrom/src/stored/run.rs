@@ -3,18 +3,20 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, ensure};
 use eddy_harness::analysis::ending::{Observations, Statement};
+use eddy_harness::analysis::run::Source;
 use eddy_harness::check::lookup::value_at;
 use eddy_harness::run::store::{
     INTERRUPTED_REASON, RunDirectory, RunRecord, RunState, failed_checkers,
 };
 use eddy_harness::tools::limits::STORED_FILE_BYTES;
 
-use super::{Analysis, Source, StoredAssessment, results_with_connected_latencies, store_of, text};
+use super::{StoredAssessment, results_with_connected_latencies, store_of, text};
 use crate::edn::{self, Value};
 use crate::history::History;
-use crate::results::{Latencies, Metric, Metrics, Origin, RunResult};
+use crate::results::{Counts, Latencies, Metric, Metrics, Origin, RunResult, SlowestValue};
+use crate::simulation::Run;
 use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
 
@@ -76,8 +78,14 @@ impl StoredRun {
                 |record| record.settings(&*workload),
             );
             let source = Source::Run(directory);
-            let analysis = Analysis::new(history.clone(), source, &workload, &settings);
-            run.result = Some(result.explained_by(&analysis));
+            let checked = Run::read(
+                history.clone(),
+                source,
+                record.cloned(),
+                &workload,
+                &settings,
+            );
+            run.result = Some(result.with_check_by_eddy(&checked));
         }
         run
     }
@@ -89,20 +97,7 @@ impl StoredRun {
             .or_else(|| saved_results(directory.path()));
         let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
-        let result = match (&results, &state) {
-            (Some(results), _) => Some(RunResult::stored(
-                results,
-                history,
-                read_metrics(directory, results, history),
-                read_observations(directory, results),
-                directory.warnings(),
-            )),
-            (None, RunState::Aborted(reason)) => Some(RunResult::aborted(
-                &anyhow!("{reason}"),
-                &directory.warnings(),
-            )),
-            (None, _) => None,
-        };
+        let result = read_result(directory, results.as_ref(), history);
         let lookup = |path| value_at(results.as_ref()?, path);
         let program = record.as_ref().map(|record| &record.program[..]);
         StoredRun {
@@ -241,6 +236,31 @@ pub(crate) fn read_record(directory: &RunDirectory) -> Result<Option<RunRecord>>
     Ok(record)
 }
 
+/// Returns the result that was stored with a run. `results` is the content of its `results.edn`, and `history` may be
+/// empty.
+fn read_result(
+    directory: &RunDirectory,
+    results: Option<&Value>,
+    history: &History,
+) -> Option<RunResult> {
+    let abort = directory.abort();
+    if results.is_none() && abort.is_none() {
+        return None;
+    }
+    let metrics = results.map(|results| read_metrics(directory, results, history));
+    let mut observations = read_observations(directory, results.unwrap_or(&Value::Nil));
+    if let Some((cause, reason)) = abort {
+        observations = Observations {
+            failures: observations.failures,
+            ..Observations::of_abort(cause, reason)
+        };
+    }
+    let mut result = RunResult::new(observations, directory.warnings(), metrics);
+    result.counts = Counts::of(history, result.counts.operations);
+    result.evidence.slowest_value = results.and_then(SlowestValue::read);
+    Some(result)
+}
+
 /// Returns a run's metrics. Without a history, the request latencies come from `results.json`.
 fn read_metrics(directory: &RunDirectory, results: &Value, history: &History) -> Metrics {
     let mut metrics = Metrics::read(results, history);
@@ -260,10 +280,7 @@ fn read_observations(directory: &RunDirectory, results: &Value) -> Observations 
     let json = directory.results_json().unwrap_or_default();
     let explanation = match json["explanation"]["text"].as_str() {
         Some(text) => Some(text.to_owned()),
-        None => match directory.maelstrom_failure() {
-            Some(failure) => Some(failure.to_string()),
-            None => failed_checkers(results),
-        },
+        None => failed_checkers(results),
     };
     let statement = explanation.map(|text| {
         let main_reason = text::main_reason(&text);

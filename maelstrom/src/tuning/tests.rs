@@ -20,7 +20,7 @@ pub(crate) fn storm() -> RunResult {
         limit: 1,
         at: Default::default(),
     };
-    RunResult::aborted(&flood.into(), &[])
+    RunResult::of_error(crate::check::AbortCause::Flood, &flood.into())
 }
 
 pub(crate) fn crash() -> RunResult {

@@ -1,27 +1,30 @@
-//! Generates runs, and requires that every rendering of a run says the same: passed, failed or inconclusive.
+//! Generates runs, and requires that every rendering of a run says the same: passed, failed or inconclusive. So must the
+//! run in memory, the same run in the store, and that run read back.
 
 use std::collections::BTreeSet;
 
+use anyhow::anyhow;
 use eddy_harness::analysis::ending::Conclusion;
-use eddy_harness::analysis::evaluation::{RunTrace, RunWriter, add_observations};
-use eddy_harness::run::check::Rules;
-use eddy_harness::run::store::{RunDirectory, RunRecord, RunSummary};
+use eddy_harness::analysis::run::Source;
+use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::run::phases::Outcome;
+use eddy_harness::run::store::RunDirectory;
 use eddy_harness::run::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::{headline_status, json, junit, list};
-use crate::check::{Results, Verdict, check};
-use crate::exit::{exit_code, maelstrom_exit_code};
-use crate::history::History;
+use crate::check::{AbortCause, PassRules, Verdict};
+use crate::exit::{EXIT_CRASH, exit_code, maelstrom_exit_code};
 use crate::report;
 use crate::results::{Bench, RunResult, SuiteResult};
-use crate::run::last_line;
+use crate::run::{example_run, last_line};
 use crate::seed::Seed;
+use crate::simulation::Run;
 use crate::spec::SuiteTag;
 use crate::stored::{StoredAssessment, StoredRun};
 use crate::suite::Suite;
-use crate::workload::{GSet, Settings};
+use crate::workload::Workloads;
 
 const RUN_COUNT: u64 = 300;
 
@@ -34,13 +37,7 @@ const HISTORIES: [&str; 5] = [
     "0 invoke add 1\n0 info add 1\n1 invoke read nil\n1 info read nil",
 ];
 
-struct GeneratedRun {
-    history: History,
-    results: Results,
-    warnings: Vec<Warning>,
-}
-
-fn generate(seed: Seed) -> GeneratedRun {
+fn generate(seed: Seed) -> Run {
     use RecoveryObservation::{Failed, Skipped, Unfinished, Worked};
     let rng = &mut seed.stream("run");
     let text = if rng.random_bool(0.5) {
@@ -57,62 +54,113 @@ fn generate(seed: Seed) -> GeneratedRun {
         count: 1,
         first: "n0 did something".to_owned(),
     }));
-    let settings = Settings::new(&GSet, vec!["n0".to_owned()]);
-    let mut results = check(&history, &GSet, &settings, None);
+    let mut outcome = Outcome::of_history(history, warnings);
     let recovery = [Worked, Worked, Worked, Skipped, Unfinished, Failed];
-    add_observations(&mut results, &warnings, *recovery.choose(rng).unwrap());
-    results.rules = Rules {
+    match rng.random_range(0..10) {
+        0 => outcome.failure = Some(Interrupted.into()),
+        1 | 2 => {
+            use AbortCause::{BuildTool, Flood, Hang, Harness, Node, Simulator};
+            let causes = [BuildTool, Flood, Hang, Harness, Node, Simulator];
+            outcome.failure = Some(anyhow!("n0 has ended\nits last words"));
+            outcome.abort_cause = causes.choose(rng).copied();
+        }
+        _ => outcome.recovery_observation = *recovery.choose(rng).unwrap(),
+    }
+    let rules = PassRules {
         looks_only_for_bugs: rng.random_bool(0.2),
         denies_warnings: rng.random_bool(0.2),
     };
-    if rng.random_bool(0.1) {
-        results.interrupt(history.end());
-    }
-    GeneratedRun {
-        history,
-        results,
-        warnings,
-    }
+    let mut run = example_run(rules).check(outcome);
+    run.explain(None);
+    run
 }
 
 /// Stores a run as the only one of `test`.
-fn store(run: &mut GeneratedRun, test: &SuiteResult, directory: &mut RunDirectory) {
-    let record = RunRecord::default();
-    directory.begin(&record).unwrap();
-    let summary = RunSummary {
-        warnings: &run.warnings,
-        ..RunSummary::of(&GSet, &record, &run.history)
-    };
-    let writer = RunWriter {
-        directory,
-        run: &summary,
-        record: Some(&record),
-        draw_pages: Some(report::write_pages),
-    };
+fn store(run: &Run, test: &SuiteResult, directory: &mut RunDirectory) {
+    directory.begin(run.record().unwrap()).unwrap();
     let tag = SuiteTag {
         suite: test.suite.clone(),
         has_custom_options: false,
     };
     SuiteTag::store(&[tag], directory).unwrap();
-    assert!(
-        writer
-            .write_report(&RunTrace::default(), &mut run.results)
-            .is_empty()
-    );
-    assert!(writer.write_results(&run.results).is_empty());
+    let mut run = run.clone();
+    run.store_report(directory, Some(report::write_pages));
+    run.store_results(directory);
+    assert_eq!(run.problems, [""; 0]);
+}
+
+/// Checks a stored run again, as `eddy analyze` does.
+fn read_back(directory: &RunDirectory) -> Run {
+    let record = directory.record().unwrap().unwrap();
+    let workload = Workloads::default().find(&record.workload).unwrap();
+    let settings = record.settings(&*workload);
+    let history = directory.history().unwrap();
+    Run::read(
+        history,
+        Source::Run(directory),
+        Some(record),
+        &workload,
+        &settings,
+    )
+}
+
+#[test]
+fn run_in_memory_in_the_store_and_read_back_agree() {
+    let mut seen = BTreeSet::new();
+    for seed in (1..=RUN_COUNT).map(Seed) {
+        let run = generate(seed);
+        let store = tempfile::tempdir().unwrap();
+        let results_file = run.write_report(store.path()).unwrap();
+        let directory = RunDirectory::open(results_file.parent().unwrap());
+        let in_memory = RunResult::of(&run);
+        let context = format!("seed {seed}: {:?}", in_memory.ending());
+        seen.insert((in_memory.conclusion().name(), in_memory.status()));
+
+        let again = read_back(&directory);
+        assert_eq!(again.ending(), run.ending(), "{context}");
+        assert_eq!(again.warnings(), run.warnings(), "{context}");
+        assert_eq!(
+            RunResult::of(&again).cause(),
+            in_memory.cause(),
+            "{context}"
+        );
+        for key in [
+            "result",
+            "verdict",
+            "interrupted",
+            "observations",
+            "warnings",
+            "explanation",
+        ] {
+            let stored = &directory.results_json().unwrap()[key];
+            assert_eq!(
+                [&run.to_json()[key], &again.to_json()[key]],
+                [stored; 2],
+                "{context}"
+            );
+        }
+
+        let listed = StoredRun::read(&directory).result.unwrap();
+        assert_eq!(listed.conclusion(), in_memory.conclusion(), "{context}");
+        assert_eq!(listed.label(), in_memory.label(), "{context}");
+        assert_eq!(listed.abort_cause(), in_memory.abort_cause(), "{context}");
+        assert_eq!(listed.warnings, run.warnings(), "{context}");
+    }
+    for pair in [
+        ("failed", "aborted"),
+        ("inconclusive", "aborted"),
+        ("failed", "valid"),
+    ] {
+        assert!(seen.contains(&pair), "{pair:?}");
+    }
 }
 
 #[test]
 fn all_renderings_of_a_run_agree() {
     let mut seen = BTreeSet::new();
     for seed in (1..=RUN_COUNT).map(Seed) {
-        let mut generated = generate(seed);
-        let GeneratedRun {
-            history,
-            results,
-            warnings,
-        } = &generated;
-        let run = RunResult::checked_without_stacks(results, history, warnings);
+        let generated = generate(seed);
+        let run = RunResult::of(&generated);
         let context = format!("seed {seed}: {:?}", run.ending());
         let expected = run.conclusion().name();
         let has_passed = run.conclusion() == Conclusion::Passed;
@@ -134,16 +182,17 @@ fn all_renderings_of_a_run_agree() {
             "{context}"
         );
         let xml = junit::to_xml("test", &Default::default(), &junit::suite_cases(&tests));
-        assert_eq!(xml.contains(r#"failures="0""#), has_passed, "{context}");
+        let has_problem = !xml.contains(r#"failures="0""#) || !xml.contains(r#"errors="0""#);
+        assert_eq!(has_problem, !has_passed, "{context}");
         assert_eq!(
             xml.contains(r#"message="Inconclusive"#),
-            expected == "inconclusive",
+            expected == "inconclusive" && run.verdict().is_some(),
             "{context}"
         );
 
         let temp_dir = tempfile::tempdir().unwrap();
         let mut directory = RunDirectory::at(temp_dir.path()).unwrap();
-        store(&mut generated, &test, &mut directory);
+        store(&generated, &test, &mut directory);
         let page = || std::fs::read_to_string(directory.file("index.html")).unwrap();
         assert_eq!(
             directory.results_json().unwrap()["result"],
@@ -179,6 +228,9 @@ fn all_renderings_of_a_run_agree() {
 /// Checks `eddy test -w`, in which a suspicion fails nothing and late values keep Maelstrom's verdict.
 fn assert_workload_form_agrees(run: &RunResult, context: &str) {
     let code = maelstrom_exit_code(std::slice::from_ref(run), false);
+    if run.is_cut_short() {
+        return assert_eq!(code, EXIT_CRASH, "{context}");
+    }
     assert_eq!(
         code == 0,
         last_line(run).contains("looks good"),

@@ -112,6 +112,7 @@ impl ChallengeReport<'_> {
         let part = result.decisive_part();
         let featured_run = part.runs.get(part.notable_run_index().unwrap_or(0));
         let mut details = remarks(spec, part, featured_run);
+        details.extend(result.other_bugs().iter().map(|bug| wrap_text(bug, "")));
         // The metrics of a program with a bug mean nothing, and would push its explanation off the screen.
         let shows_metrics = self.builds.is_some() || result.is_correct();
         if shows_metrics && let Some(metrics) = format_metrics(line, result, self.builds) {

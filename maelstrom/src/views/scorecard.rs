@@ -215,18 +215,29 @@ impl Scorecard {
     }
 
     fn summary(&self) -> String {
-        let count = |status: &str| {
-            self.lines
-                .iter()
-                .filter(|line| line.status() == status)
-                .count()
-        };
-        let solved = count("solved");
+        let [
+            mut solved,
+            mut not_solved,
+            mut inconclusive,
+            mut not_attempted,
+        ] = [0; 4];
+        for line in &self.lines {
+            match line.assessment() {
+                Some(Assessment::Solved) => solved += 1,
+                Some(Assessment::NotSolved(_)) => not_solved += 1,
+                Some(Assessment::Inconclusive(_)) => inconclusive += 1,
+                None => not_attempted += 1,
+            }
+        }
         let total = self.lines.len();
         let mut summary = format!("{solved} of {total} solved {}", self.bench().phrase());
-        for status in ["not solved", "inconclusive", "not attempted"] {
-            if count(status) > 0 {
-                summary += &format!(", {} {status}", count(status));
+        for (count, status) in [
+            (not_solved, "not solved"),
+            (inconclusive, "inconclusive"),
+            (not_attempted, "not attempted"),
+        ] {
+            if count > 0 {
+                summary += &format!(", {count} {status}");
             }
         }
         summary + "."

@@ -9,17 +9,16 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use eddy_supervisor::Supervisor;
 use tempfile::TempDir;
 
 use super::CannotSimulate;
 use eddy_harness::cluster::host::node_command;
 use eddy_harness::cluster::host::{
-    Cancellation, Command, scratch_directory, use_python_hook, write_python_hook,
+    Cancellation, Command, DataDirectories, scratch_directory, use_python_hook, write_python_hook,
 };
 
 /// The path at which nodes see the run's data directories. The path is the same in every run, because a program that
@@ -55,6 +54,7 @@ const DOTNET_SPIN_LIMIT: &str = "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit";
 /// A supervisor and the directories that it mounts for one run. The *supervisor* runs node processes in virtual time.
 pub(super) struct Sandbox {
     pub(super) supervisor: Supervisor,
+    pub(super) directories: DataDirectories,
     _scratch: TempDir,
     _python_hook: TempDir,
 }
@@ -71,9 +71,7 @@ impl Sandbox {
         let temp_dir = scratch.path().join("tmp");
         let data_root = data_dir.map_or_else(|| scratch.path().join("data"), Path::to_owned);
         let directories = directory_names.iter().map(|name| data_root.join(name));
-        for directory in directories.chain([temp_dir.clone()]) {
-            fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
-        }
+        let directories = DataDirectories::create(directories.chain([temp_dir.clone()]))?;
         let supervisor = Supervisor::new().map_err(|error| CannotSimulate::for_machine(&error))?;
         let cancellation = cancellation.clone();
         supervisor.stop_when(move || cancellation.check().is_err());
@@ -84,6 +82,7 @@ impl Sandbox {
         supervisor.mount(python_hook.path(), Path::new(PYTHON_MOUNT_POINT))?;
         Ok(Sandbox {
             supervisor,
+            directories,
             _scratch: scratch,
             _python_hook: python_hook,
         })

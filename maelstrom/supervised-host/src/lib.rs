@@ -319,6 +319,10 @@ impl Host for SupervisedHost {
         self.build.tool
     }
 
+    fn full_disk(&self) -> Option<String> {
+        self.sandbox.directories.full_disk()
+    }
+
     fn is_own_limit(&self, error: &anyhow::Error) -> bool {
         error.is::<CannotSimulate>()
     }

@@ -27,7 +27,7 @@ pub fn assert_kept(run: &Run) {
         .message_log()
         .expect("the run records its messages")
         .clone();
-    log.extend(run.trace().recovery.messages);
+    log.extend(&run.clone().load_trace().recovery.messages);
     if let Err(violation) = check(run.workload(), &String::from_utf8_lossy(&log)) {
         panic!("{}: {violation}", run.description());
     }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::analysis::ending::{Conclusion, Ending, has_anomaly, has_only_missing_values};
-use crate::cluster::host::{Hang, Host, TooManyMessages};
+use crate::cluster::host::{Hang, Host};
 use crate::cluster::trace::Symptom;
 use crate::run::check::silence::is_timeout;
-use crate::run::check::{Results, Timeouts, Verdict};
+use crate::run::check::{AbortCause, Results, Timeouts, Verdict};
 use crate::run::observer::{Event, Observer};
-use crate::run::phases::{Outcome, Storm};
+use crate::run::phases::Outcome;
 use crate::run::warning::{Warning, WarningKind, format_seconds};
 use crate::tools::stacks::{Focus, Stacks};
 
@@ -29,14 +29,12 @@ const WAITING_WARNINGS: [WarningKind; 6] = [
 ];
 
 impl Outcome {
-    /// Returns the stacks of the nodes if the run failed or left requests unanswered. The host cannot continue after
-    /// that. `results` is `None` if the run aborted before it was checked.
-    #[doc(hidden)]
-    pub fn ask_for_stacks(
+    /// Returns the stacks of the nodes if the run failed or left requests unanswered.
+    pub(super) fn ask_for_stacks(
         &self,
         host: &mut dyn Host,
         node_names: &[String],
-        results: Option<&Results>,
+        results: &Results,
     ) -> Stacks {
         let Some(focus) = self.focus(results) else {
             return Stacks::default();
@@ -112,14 +110,12 @@ impl Outcome {
     }
 
     /// Returns what the stacks could explain, or `None` if there is no reason to ask for them.
-    fn focus(&self, results: Option<&Results>) -> Option<Focus> {
-        if let Some(failure) = &self.failure {
+    fn focus(&self, results: &Results) -> Option<Focus> {
+        if let Some(cause) = self.abort_cause {
             // Other errors, such as a crash, explain themselves.
-            let is_alive =
-                failure.is::<Hang>() || failure.is::<Storm>() || failure.is::<TooManyMessages>();
+            let is_alive = matches!(cause, AbortCause::Hang | AbortCause::Flood);
             return is_alive.then_some(Focus::AnyWait);
         }
-        let results = results?;
         if results.is_interrupted() || results.is_explained_by_breach() {
             return None;
         }
@@ -243,7 +239,10 @@ impl Results {
             Some("silent-link" | "repeats-without-progress")
         );
         let has_facts_and_busy_calls = !self.facts.is_empty() && !stacks.has_only_idle_calls();
-        let has_stopped = self.has_ignored_peer || has_stall_cause || has_facts_and_busy_calls;
+        let has_stopped = self.abort_cause().is_some()
+            || self.has_ignored_peer
+            || has_stall_cause
+            || has_facts_and_busy_calls;
         if (stacks.looks_idle && !has_stopped) || self.is_explained_by_breach() {
             Vec::new()
         } else {

@@ -9,8 +9,9 @@ use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
 use crate::history::{self, History};
 use crate::scheduler::{DataDir, with_installed_launcher};
-use crate::stored::{Source, find_runs, read_record};
+use crate::stored::{find_runs, read_record};
 use crate::workload::{AnyWorkload, Settings};
+use eddy_harness::analysis::run::Source;
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.
 /// `history.txt` does hold the history, but only in a human-readable format.

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::{Value as Json, json};
 
 use self::input::{Input, unfinished_run_warning};
 use super::console::stale_link_warning;
@@ -20,17 +19,15 @@ use super::usage_error;
 use crate::Workbench;
 use crate::check::Availability;
 use crate::report;
-use crate::results::{MachineLoad, Origin, RunResult};
-use crate::run::ConsoleSummary;
+use crate::results::{MachineLoad, RunResult};
+use crate::run::print_summary;
+use crate::simulation::Run;
 use crate::spec::{Output, SuiteTag};
-use crate::stored::{ASSESSMENTS_FILE, Analysis, Disagreement, StoredAssessment};
-use crate::workload::Decoder;
-use eddy_harness::analysis::evaluation::{RunWriter, results_json};
+use crate::stored::{ASSESSMENTS_FILE, StoredAssessment};
 use eddy_harness::run::store::{
-    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunDirectory, RunSummary, STACKS_FILE, STATES_FILE,
+    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunDirectory, STACKS_FILE, STATES_FILE,
     warnings_for_failed_writes,
 };
-use eddy_harness::tools::stacks::Stacks;
 use eddy_harness::tools::stderr::eprint_line;
 
 const EXAMPLES: &str = "\
@@ -106,99 +103,44 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(create_report_dir)
         .transpose()?;
-    let analyze = if options.changes_test() {
-        Analysis::with_other_options
-    } else {
-        Analysis::new
-    };
-    let Analysis {
+    let mut run = Run::read(
         history,
-        mut results,
-        warnings,
-        trace,
-        message_log,
-        problems: input_problems,
-        disagreement,
-    } = analyze(history, input.source(), &input.workload, &input.settings);
-    let directory = input.run.as_ref().map(RunDirectory::path);
-    let record = input.record.as_ref();
-    let summary = RunSummary {
-        workload: Decoder::of(&*input.workload),
-        description: &input.description(),
-        command: record.and_then(|record| record.command.as_deref()),
-        history: &history,
-        journal: None,
-        failure: None,
-        warnings: &warnings,
-    };
-
-    let mut problems = Vec::new();
-    let stacks = read_stacks(&input).unwrap_or_else(|error| {
-        problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
-        Stacks::default()
-    });
-    let mut page = None;
+        input.source(),
+        input.record.clone(),
+        &input.workload,
+        &input.settings,
+    );
+    run.set_description(input.description());
+    let input_problems = std::mem::take(&mut run.problems);
     if let Some(report_dir) = &report_dir {
-        problems.extend(store_inputs(&input, message_log, options, report_dir));
-        let writer = RunWriter {
-            directory: report_dir,
-            run: &summary,
-            record,
-            draw_pages: Some(report::write_pages),
-        };
-        problems.extend(writer.write_report(&trace, &mut results));
-        problems.extend(writer.write_results(&results));
-        page = writer.page();
+        run.problems = store_inputs(&input, &run, options, report_dir);
+        run.draw(report_dir, report::write_pages, &[]);
+        run.store_results(report_dir);
     }
     // The summary has the problems with the input, but JSON has no place for them.
     if options.json {
-        problems.extend_from_slice(&input_problems);
+        run.problems.extend_from_slice(&input_problems);
     }
-    for problem in &problems {
+    for problem in &run.problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
-
-    let result =
-        RunResult::checked_without_stacks(&results, &history, &warnings).with_origin(Origin {
-            directory: directory.map(Path::to_owned),
-            ..Origin::default()
-        });
-    let console_summary = ConsoleSummary {
-        run: &summary,
-        results: &results,
-        stacks: &stacks,
-        problems: &input_warnings(&input, input_problems),
-        page: page.clone().or_else(|| stored_page(directory?)),
-        directory,
-        result: &result,
-        disagreement: disagreement.as_ref(),
-    };
-    console_summary.print(Output::of(options.json, options.verbose), || {
-        let json = results_json(&summary, &results, record, page.as_deref());
-        with_disagreement(json, disagreement.as_ref())
-    });
-    Ok(result.reported_verdict().exit_code())
-}
-
-/// Returns the nodes' stored stacks. A history file has none.
-fn read_stacks(input: &Input) -> Result<Stacks> {
-    match &input.run {
-        Some(run) => run.stacks(),
-        None => Ok(Stacks::default()),
-    }
+    let warnings = input_warnings(&input, input_problems);
+    print_summary(&run, &warnings, Output::of(options.json, options.verbose));
+    Ok(RunResult::of(&run).reported_verdict().exit_code())
 }
 
 /// Stores what the report needs from the original run in `report_dir`. Returns a warning for each
 /// file that could not be written.
 fn store_inputs(
     input: &Input,
-    message_log: Option<String>,
+    run: &Run,
     options: &AnalyzeOptions,
     report_dir: &RunDirectory,
 ) -> Vec<String> {
     let mut problems = copy_run_files(input.run.as_ref(), report_dir);
-    if let Some(log) = message_log {
-        let write = fs::write(report_dir.file(MESSAGES_FILE), log).context(MESSAGES_FILE);
+    // The messages of a Maelstrom run have been converted.
+    if let Some(log) = run.message_log() {
+        let write = fs::write(report_dir.file(MESSAGES_FILE), &*log).context(MESSAGES_FILE);
         problems.extend(warnings_for_failed_writes([write]));
     }
     if let Some(run) = &input.run {
@@ -229,23 +171,6 @@ fn input_warnings(input: &Input, problems: Vec<String>) -> Vec<String> {
         .chain(problems)
         .chain(stale_link_warning(&input.path))
         .collect()
-}
-
-/// Returns the HTML report that the original run wrote, if it exists.
-fn stored_page(directory: &Path) -> Option<PathBuf> {
-    let page = directory.join("index.html");
-    page.is_file().then_some(page)
-}
-
-/// Adds Maelstrom's verdict to the results, if it differs from Eddy's.
-fn with_disagreement(mut results: Json, disagreement: Option<&Disagreement>) -> Json {
-    if let Some(disagreement) = disagreement {
-        results["maelstrom"] = json!({
-            "verdict": disagreement.maelstrom.name(),
-            "difference": disagreement.reason,
-        });
-    }
-    results
 }
 
 /// Creates the directory of `--report`, unless the report would overwrite Maelstrom's files.

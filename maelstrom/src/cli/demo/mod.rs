@@ -10,8 +10,9 @@ use clap::ValueEnum;
 use super::console::print;
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::run::{FinishedRun, perform_run};
+use crate::run::{perform_run, print_run};
 use crate::seed::Seed;
+use crate::simulation::Run;
 use crate::spec::{Output, TestSpec, Verbosity, own_program_name};
 use eddy_harness::tools::stderr::eprint_line;
 
@@ -66,25 +67,26 @@ pub(super) fn run_as_node(name: DemoNode) -> ExitCode {
 pub(super) fn run(workbench: &Workbench) -> Result<u8> {
     print(INTRODUCTION);
     let broken_run = test_node("broken-broadcast", workbench)?;
-    if broken_run.is_interrupted {
+    if broken_run.failure().is_some() {
         return Ok(super::EXIT_CRASH);
     }
     print(FIX_EXPLANATION);
     let fixed_run = test_node("fixed-broadcast", workbench)?;
-    let [broken_dir, fixed_dir] = [&broken_run, &fixed_run].map(|run| run.directory.display());
+    let [broken_dir, fixed_dir] =
+        [&broken_run, &fixed_run].map(|run| run.directory().unwrap_or("".as_ref()).display());
     let next_steps = format!("{NEXT_STEPS}\n  eddy compare {broken_dir} {fixed_dir}\n");
     print(&next_steps.replace("\n  eddy ", &format!("\n  {} ", own_program_name())));
-    let is_as_expected = broken_run.results.verdict() == Verdict::Invalid
-        && fixed_run.results.verdict() == Verdict::Valid;
+    let is_as_expected = broken_run.results().verdict() == Verdict::Invalid
+        && fixed_run.results().verdict() == Verdict::Valid;
     Ok(u8::from(!is_as_expected))
 }
 
 /// Tests one of the demo nodes and prints the results.
-fn test_node(name: &str, workbench: &Workbench) -> Result<FinishedRun> {
+fn test_node(name: &str, workbench: &Workbench) -> Result<Run> {
     let spec = demo_spec(name, workbench)?;
     eprint_line(format_args!("Running {name}; this takes about 15 s …"));
     let finished = perform_run(&spec, SEED, Verbosity::Progress)?;
-    finished.print(Output::Summary);
+    print_run(&finished, Output::Summary);
     Ok(finished)
 }
 

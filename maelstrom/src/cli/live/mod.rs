@@ -16,7 +16,9 @@ use super::usage_error;
 use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
-use crate::run::{LiveSession, run_and_check};
+use crate::results::RunResult;
+use crate::run::{LiveSession, print_run, run_and_check};
+use crate::simulation::Run;
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{
     ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, has_option, own_program_name,
@@ -129,21 +131,29 @@ fn run_in_real_time(
     );
     live.publish_final_verdict(match &finished_run {
         Ok(finished_run) => {
-            let result = finished_run.to_result();
+            let result = RunResult::of(finished_run);
+            let directory = finished_run.directory();
             json!({
                 "verdict": result.reported_verdict().name(),
                 "explanation": result.explanation().map(str::to_owned).or(result.cause()),
-                "directory": finished_run.directory,
+                "directory": directory,
                 // Include the HTML of the page that replays the messages. The browser could not load that page later: Eddy
                 // is about to exit, and a web page cannot open local files.
-                "player": std::fs::read_to_string(finished_run.directory.join("messages.html")).ok(),
+                "player": directory.and_then(|directory| std::fs::read_to_string(directory.join("messages.html")).ok()),
             })
         }
         Err(failure) => json!({ "verdict": "unknown", "explanation": format!("{failure:#}") }),
     });
-    let finished_run = finished_run?;
-    finished_run.print(reporting.output());
-    Ok(finished_run.to_result().reported_verdict().exit_code())
+    Ok(conclude(&finished_run?, reporting))
+}
+
+/// Prints the results of the session's run, and returns the exit code.
+fn conclude(run: &Run, reporting: &Reporting) -> u8 {
+    print_run(run, reporting.output());
+    match run.abort_cause() {
+        Some(_) => super::EXIT_CRASH,
+        None => RunResult::of(run).reported_verdict().exit_code(),
+    }
 }
 
 /// Prepares to resume a stored run at the time `at`. `from` is the run's directory.

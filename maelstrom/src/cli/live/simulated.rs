@@ -58,8 +58,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         seed_of(&last_parameters),
         reporting.verbosity(),
     )?;
-    finished_run.print(reporting.output());
-    Ok(finished_run.to_result().reported_verdict().exit_code())
+    Ok(super::conclude(&finished_run, reporting))
 }
 
 /// Returns a copy of `spec` that has the commands and the time limit from the browser's request.

@@ -12,8 +12,8 @@ use eddy_inspect::recording::Recording;
 
 use crate::report::links::Links;
 use crate::report::{contradictions, messages, modules, nodes_with_logs, timeline};
-use crate::stored::read_message_log;
 use crate::workload::Workloads;
+use eddy_harness::analysis::run::read_message_log;
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
 pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result<String>> {

@@ -1,5 +1,6 @@
 //! Renders the web page that lists the stored runs.
 
+use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::run::store::RunRecord;
 use eddy_harness::tools::text::rounded;
 use maud::{Html, html};
@@ -70,7 +71,7 @@ fn render_row(run: &ListedRun, columns: &[LatencyColumn]) -> Html {
             td {
                 @match stored.assessments.iter().map(|assessment| assessment.status).max() {
                     // The verdict of one run would hide that its test is not solved.
-                    Some(status) if status != SuiteStatus::Solved && stored.label() == "valid" => {
+                    Some(status) if status != SuiteStatus::Solved && stored.result.as_ref().is_some_and(|run| run.conclusion() == Conclusion::Passed && !run.has_only_late_values()) => {
                         (badge(&status.label().to_lowercase())) " " span.quiet { "this run is valid" }
                     }
                     _ => (badge(stored.label())),

@@ -13,10 +13,11 @@ use eddy_harness::tools::text::counted;
 use maud::{Html, html};
 
 use super::run::ListedRun;
+use crate::check::Verdict;
 use crate::report::page::{badge, percent_encode};
-use crate::results::{Bench, SuiteResult, SuiteStatus};
+use crate::results::{Assessment, Bench, RunResult, SuiteResult, SuiteStatus};
 use crate::spec::{Conditions, OfficialTest};
-use crate::stored::exported_status;
+use crate::stored::{StoredAssessment, StoredRun, exported_status};
 use crate::suite::Suite;
 use crate::table::Table;
 
@@ -24,19 +25,53 @@ use crate::table::Table;
 pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
-/// The possible statuses of an attempt, best first. "Valid" means that the attempt solves its challenge. "Inconclusive"
-/// and "not solved" mean that the checker accepted the history, but that the attempt still does not count as a
-/// solution. For example, it may have exceeded a latency limit.
-const STATUSES: [&str; 8] = [
-    "valid",
-    "inconclusive",
-    "not solved",
-    "unknown",
-    "invalid",
-    "running",
-    "aborted",
-    "died",
-];
+/// How an attempt has ended, best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Status {
+    /// The attempt solves its challenge.
+    Solved,
+    Inconclusive,
+    /// The checker accepted the history, but the attempt has another bug or misses a limit.
+    NotSolved,
+    Unknown,
+    Invalid,
+    Running,
+    Aborted,
+    Died,
+}
+
+impl Status {
+    fn of(run: &StoredRun) -> Status {
+        let Some(result) = &run.result else {
+            return if run.is_running {
+                Status::Running
+            } else {
+                Status::Died
+            };
+        };
+        match result.verdict() {
+            _ if result.is_inconclusive() => Status::Inconclusive,
+            Some(Verdict::Valid) if result.has_bug() => Status::NotSolved,
+            Some(Verdict::Valid) => Status::Solved,
+            Some(Verdict::Unknown) => Status::Unknown,
+            Some(Verdict::Invalid) => Status::Invalid,
+            None => Status::Aborted,
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Status::Solved => "valid",
+            Status::Inconclusive => "inconclusive",
+            Status::NotSolved => "not solved",
+            Status::Unknown => "unknown",
+            Status::Invalid => "invalid",
+            Status::Running => "running",
+            Status::Aborted => "aborted",
+            Status::Died => "died",
+        }
+    }
+}
 
 /// The test that a run attempted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +95,7 @@ impl Test<'_> {
 struct Attempt<'a> {
     /// The run that the report links to. If any run of the attempt failed, the report links to a failed run.
     run: &'a ListedRun,
-    status: &'static str,
+    status: Status,
     /// The reason why the attempt does not count as a solution, if known.
     cause: Option<String>,
     /// How many times the student ran the test. For a best attempt, this includes the runs of the other attempts.
@@ -71,11 +106,7 @@ impl<'a> Attempt<'a> {
     fn from_run(run: &'a ListedRun) -> Attempt<'a> {
         Attempt {
             run,
-            status: match (run.stored.status(), &run.stored.result) {
-                ("valid", Some(result)) if result.has_bug() => "not solved",
-                (_, Some(result)) if result.is_inconclusive() => "inconclusive",
-                (status, _) => status,
-            },
+            status: Status::of(&run.stored),
             cause: run.stored.cause(),
             run_count: 1,
         }
@@ -94,46 +125,72 @@ impl<'a> Attempt<'a> {
             .unwrap_or(&runs[0]);
         let mut attempt = Attempt::from_run(representative);
         attempt.run_count = runs.len();
-        let assessment = result.assessment();
-        if let Some(reason) = assessment.reason()
-            && representative.stored.status() == "valid"
+        if representative
+            .stored
+            .result
+            .as_ref()
+            .and_then(RunResult::verdict)
+            == Some(Verdict::Valid)
         {
-            attempt.status = assessment.name();
-            attempt.cause = Some(reason.to_owned());
-        }
-        // A test may have failed in a run that is not stored, or that has other options. A bug also fails the other
-        // tests that these runs belong to.
-        let mut of_suite = runs
-            .iter()
-            .flat_map(|run| &run.stored.assessments)
-            .filter(|stored| stored.tag.suite.name == suite.name || stored.has_found_bug());
-        let newest = of_suite.clone().next();
-        let unsolved = of_suite
-            .find(|stored| stored.status == SuiteStatus::NotSolved)
-            .map(|stored| ("not solved", stored))
-            .or(newest
-                .filter(|stored| stored.status == SuiteStatus::Inconclusive)
-                .map(|stored| ("inconclusive", stored)));
-        if let Some((status, stored)) = unsolved.filter(|_| attempt.status == "valid") {
-            attempt.status = status;
-            attempt.cause = Some(stored.reasons.join("; "));
+            (attempt.status, attempt.cause) = match assess(result, runs) {
+                Assessment::Solved => (Status::Solved, attempt.cause),
+                Assessment::NotSolved(reason) => (Status::NotSolved, Some(reason)),
+                Assessment::Inconclusive(reason) => (Status::Inconclusive, Some(reason)),
+            };
         }
         attempt
     }
 
-    /// Returns the attempt's rank by status. Lower is better.
-    fn rank(&self) -> usize {
-        let position = STATUSES.iter().position(|status| *status == self.status);
-        position.unwrap_or(STATUSES.len())
-    }
-
     fn to_markup(&self) -> Html {
         html! {
-            a href={ "/" (percent_encode(&self.run.path)) "/" } { (badge(self.status)) }
+            a href={ "/" (percent_encode(&self.run.path)) "/" } { (badge(self.status.name())) }
             " " span.quiet { (counted(self.run_count, "run")) }
             @if let Some(cause) = &self.cause { div.cause { (cause) } }
         }
     }
+}
+
+/// Assesses the stored runs of an attempt as `eddy test` would. `result` has those runs, but a simulated test stores only
+/// some, so the assessments that were stored with them count too. Those may be of another test with the same options.
+fn assess(result: SuiteResult, runs: &[&ListedRun]) -> Assessment {
+    let stored = Vec::from_iter(runs.iter().flat_map(|run| &run.stored.assessments));
+    let worst_runs = stored.iter().filter_map(|stored| stored.worst_run());
+    let mut with_worst = result.clone();
+    with_worst.runs = worst_runs.flat_map(|worst| worst.runs).collect();
+    let reason_of = |stored: &StoredAssessment| stored.reasons.join("; ");
+    let assessment = result.assessment();
+    if let Assessment::NotSolved(_) = assessment {
+        return assessment;
+    }
+    if let Some(failed) = stored.iter().find(|stored| stored.has_found_bug()) {
+        return Assessment::NotSolved(reason_of(failed));
+    }
+    if !with_worst.runs.is_empty()
+        && let missed @ Assessment::NotSolved(_) = with_worst.assessment()
+    {
+        return missed;
+    }
+    if let Some(newest) = stored
+        .first()
+        .filter(|newest| newest.status == SuiteStatus::Inconclusive)
+    {
+        return Assessment::Inconclusive(reason_of(newest));
+    }
+    let has_passed_with_partitions = stored.iter().any(|stored| {
+        stored.tag.suite.challenge.is_some()
+            && !stored.tag.has_custom_options
+            && matches!(stored.status, SuiteStatus::Solved | SuiteStatus::MissedGoal)
+    });
+    if assessment == Assessment::Solved
+        && result.suite.needs_partition_run
+        && !has_passed_with_partitions
+    {
+        return Assessment::Inconclusive(format!(
+            "This test also needs a run with partitions, which `eddy test {}` performs",
+            result.suite.short_name()
+        ));
+    }
+    assessment
 }
 
 /// The best attempt of each student at each test.
@@ -183,7 +240,7 @@ fn best_attempts<'a>(runs: &'a [ListedRun], tests: &'a [OfficialTest]) -> BestAt
             continue;
         };
         let run_count = best.run_count + attempt.run_count;
-        if attempt.rank() < best.rank() {
+        if attempt.status < best.status {
             *best = attempt;
         }
         best.run_count = run_count;
@@ -290,7 +347,7 @@ pub(super) fn to_csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
         table.push([
             student.to_owned(),
             test.name(),
-            exported_status(best.status).to_owned(),
+            exported_status(best.status.name()).to_owned(),
             best.cause.unwrap_or_default(),
             best.run_count.to_string(),
             best.run.formatted_start_time(),
@@ -304,8 +361,7 @@ pub(super) fn to_csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
 mod tests {
     use super::*;
     use crate::history::History;
-    use crate::results::{Metrics, RunResult};
-    use crate::stored::{StoredAssessment, StoredRun};
+    use crate::results::Metrics;
     use eddy_harness::run::store::RunRecord;
     use eddy_harness::run::warning::{Warning, WarningKind};
 
@@ -371,8 +427,17 @@ mod tests {
         failed_test.runs.extend(split_brain.stored.result.clone());
         let mut passed_run = valid_run(record("Flo", 25), 1.0);
         passed_run.stored.assessments = vec![StoredAssessment::new(&failed_test, Some(1))];
+        // Gus and Hal ran `eddy test`, which stored only their first run. Hal's second run misses 3e's limit.
+        let tested_run = |label, msgs_per_op: [f64; 2]| {
+            let mut result = SuiteResult::example_3d(&msgs_per_op);
+            result.suite.goals.clear();
+            let mut run = valid_run(record(label, 25), msgs_per_op[0]);
+            run.stored.assessments = vec![StoredAssessment::new(&result, Some(1))];
+            run
+        };
         // The limit is 30 messages per operation in challenge 3d, and 20 in 3e. Ed's two runs use the same build, so
         // they form one attempt. Bob's builds are unknown, so each of his runs is a separate attempt.
+        // Neither has a run with partitions.
         let runs = [
             valid_run(same_build_record.clone(), 24.0),
             valid_run(same_build_record, 31.0),
@@ -382,6 +447,8 @@ mod tests {
             valid_run(record_with_schedule, 1.0),
             split_brain,
             passed_run,
+            tested_run("Gus", [1.0, 2.0]),
+            tested_run("Hal", [1.0, 24.0]),
         ];
         let csv = to_csv(&runs, &tests);
         let first_columns = |line: &str| line.split(',').take(3).collect::<Vec<_>>().join(",");
@@ -389,7 +456,7 @@ mod tests {
             csv.lines().skip(1).map(first_columns).collect::<Vec<_>>(),
             [
                 "Ann,unofficial: broadcast on 1,valid",
-                "Bob,broadcast-3d,valid",
+                "Bob,broadcast-3d,inconclusive",
                 "Bob,broadcast-3e,not solved",
                 "Cy,unofficial: broadcast on 25,valid",
                 "Di,broadcast-3d,not solved",
@@ -398,6 +465,10 @@ mod tests {
                 "Ed,broadcast-3e,not solved",
                 "Flo,broadcast-3d,not solved",
                 "Flo,broadcast-3e,not solved",
+                "Gus,broadcast-3d,valid",
+                "Gus,broadcast-3e,valid",
+                "Hal,broadcast-3d,valid",
+                "Hal,broadcast-3e,not solved",
             ]
         );
         let page = render(&runs, &tests).into_string();

@@ -11,7 +11,7 @@ use std::slice;
 
 use eddy_harness::tools::text::list;
 
-use super::contrast::{Change, Contrast, Doubt, Trend};
+use super::contrast::{Change, Contrast, Trend, Uncertainty};
 use super::sides::similar_runs;
 use super::{ADVISED_RUNS, Build, BuildComparison, Selection};
 use crate::results::Bench;
@@ -92,7 +92,7 @@ impl BuildComparison {
                 .shortage()
                 .unwrap_or_default()
                 .clamp(2.0, ADVISED_GROWTH_MAX);
-            if contrast.doubt(&change) == Doubt::Overload {
+            if contrast.doubt(&change) == Uncertainty::Overload {
                 ADVISED_RUNS
             } else {
                 ADVISED_RUNS.max((growth * contrast.run_count() as f64).ceil() as usize)
@@ -255,7 +255,7 @@ impl BuildComparison {
         };
         let is_busy = self
             .open_changes()
-            .any(|(contrast, change)| contrast.doubt(&change) == Doubt::Overload);
+            .any(|(contrast, change)| contrast.doubt(&change) == Uncertainty::Overload);
         let place = if is_busy { " on a quieter machine" } else { "" };
         format!("For {total} runs of {subject}{place}")
     }

@@ -63,7 +63,7 @@ pub(super) enum Trend {
 
 /// The likeliest reason why a metric is [`Trend::Unsure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Doubt {
+pub(super) enum Uncertainty {
     UnequalFaults,
     Overload,
     UnequalRates,
@@ -190,17 +190,19 @@ impl<'a> Contrast<'a> {
     }
 
     /// Returns the likeliest reason why `change` is not settled.
-    pub(super) fn doubt(self, change: &Change) -> Doubt {
+    pub(super) fn doubt(self, change: &Change) -> Uncertainty {
         let may_be_chance = change.difference.abs() <= change.chance_effect;
         let may_be_machine = change.machine_effect > change.margin().unwrap_or(change.threshold());
         if may_be_chance && self.has_unequal_faults() {
-            Doubt::UnequalFaults
+            Uncertainty::UnequalFaults
         } else if may_be_chance && !may_be_machine {
-            change.interval.map_or(Doubt::SingleRun, |_| Doubt::Spread)
+            change
+                .interval
+                .map_or(Uncertainty::SingleRun, |_| Uncertainty::Spread)
         } else if self.has_overload() {
-            Doubt::Overload
+            Uncertainty::Overload
         } else {
-            Doubt::UnequalRates
+            Uncertainty::UnequalRates
         }
     }
 

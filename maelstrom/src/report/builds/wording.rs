@@ -3,7 +3,7 @@
 use eddy_harness::tools::text::{capitalized, counted, list, rounded};
 
 use super::build::Build;
-use super::contrast::{Change, Contrast, Doubt, Trend, is_latency, ratio};
+use super::contrast::{Change, Contrast, Trend, Uncertainty, is_latency, ratio};
 use super::statistics::mean;
 use crate::results::{Bench, Metric, bytes_per_op, format_metric_value};
 use crate::suite::Suite;
@@ -96,11 +96,13 @@ impl Contrast<'_> {
     /// Describes open metrics that share a doubt. Only a large difference comes before the doubt.
     fn describe_open(self, changes: &[Change]) -> String {
         let reason = match self.doubt(&changes[0]) {
-            Doubt::UnequalFaults => format!("the {} differ from run to run", self.fault_noun()),
-            Doubt::Overload => "the machine was overloaded".to_owned(),
-            Doubt::UnequalRates => "the request rates differ".to_owned(),
-            Doubt::SingleRun => "a single run does not show how much runs vary".to_owned(),
-            Doubt::Spread => "the runs vary too much".to_owned(),
+            Uncertainty::UnequalFaults => {
+                format!("the {} differ from run to run", self.fault_noun())
+            }
+            Uncertainty::Overload => "the machine was overloaded".to_owned(),
+            Uncertainty::UnequalRates => "the request rates differ".to_owned(),
+            Uncertainty::SingleRun => "a single run does not show how much runs vary".to_owned(),
+            Uncertainty::Spread => "the runs vary too much".to_owned(),
         };
         if changes[0].is_large {
             let price = self.price_clause(changes, "and");

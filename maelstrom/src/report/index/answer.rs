@@ -6,19 +6,19 @@
 
 use std::fs;
 
-use anyhow::{Context, Result, anyhow};
-use eddy_harness::run::store::{NET_JOURNAL, RunDirectory, RunSummary};
+use anyhow::{Context, Result};
+use eddy_harness::run::store::{NET_JOURNAL, RunDirectory};
 use eddy_harness::tools::text::capitalized;
 use maud::{Html, html};
 
-use crate::check::Results;
 use crate::report::page;
 use crate::results::{
-    CheckedRun, MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus,
-    format_bound, is_fatal_to_all_runs, section_for,
+    MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus, format_bound,
+    section_for,
 };
+use crate::simulation::Run;
 use crate::spec::{SuiteTag, own_program_name};
-use crate::stored::{Disagreement, StoredAssessment, StoredRun};
+use crate::stored::{StoredAssessment, StoredRun};
 use crate::table::Table;
 
 /// The styles of this part of the page.
@@ -67,13 +67,17 @@ pub(crate) fn update_answer(directory: &RunDirectory, run: &RunResult) -> Result
 }
 
 impl Answer {
-    /// Assesses the run in `directory`. `results` is `None` if the run aborted.
-    pub(super) fn new(
-        directory: &RunDirectory,
-        summary: &RunSummary<'_>,
-        results: Option<&Results>,
-    ) -> Answer {
-        Answer::of_result(directory, run_result(directory, summary, results))
+    /// Assesses a run whose page is in `directory`. In Maelstrom's own directory, its verdict stands.
+    pub(super) fn new(directory: &RunDirectory, run: &Run) -> Answer {
+        let by_maelstrom = directory
+            .file(NET_JOURNAL)
+            .is_dir()
+            .then(|| StoredRun::as_stored(directory, run.history()).result);
+        let result = match by_maelstrom.flatten() {
+            Some(result) => result.with_check_by_eddy(run),
+            None => RunResult::of(run),
+        };
+        Answer::of_result(directory, result)
     }
 
     fn of_result(directory: &RunDirectory, mut run: RunResult) -> Answer {
@@ -199,35 +203,6 @@ impl Answer {
             @if let Some(caveat) = alone.custom_options_caveat() { p { (caveat) } }
             (render_metrics(alone, None, &alone.seeds()))
         }
-    }
-}
-
-fn run_result(
-    directory: &RunDirectory,
-    summary: &RunSummary<'_>,
-    results: Option<&Results>,
-) -> RunResult {
-    let results = match (summary.failure, results) {
-        (Some(failure), _) if is_fatal_to_all_runs(failure) => {
-            return RunResult::harness_error(failure);
-        }
-        (Some(failure), _) => return RunResult::aborted(failure, summary.warnings),
-        (None, None) => return RunResult::aborted(&anyhow!("it has no results"), &[]),
-        (None, Some(results)) => results,
-    };
-    let run = CheckedRun {
-        results,
-        history: summary.history,
-        warnings: summary.warnings,
-        stacks: &directory.stacks().unwrap_or_default(),
-    };
-    if directory.file(NET_JOURNAL).is_dir()
-        && let Some(stored) = StoredRun::as_stored(directory, summary.history).result
-    {
-        let disagreement = Disagreement::find(directory, results);
-        stored.with_check_by_eddy(run, disagreement.as_ref().map(Disagreement::to_string), &[])
-    } else {
-        RunResult::checked(run)
     }
 }
 

@@ -15,11 +15,12 @@ use maud::{Html, html};
 use self::answer::Answer;
 pub(crate) use self::answer::update_answer;
 use super::links::Links;
-use super::{PageInputs, RunDirectory, RunSummary, anomalies, charts, explanation, modules, page};
+use super::{PageInputs, RunDirectory, anomalies, charts, explanation, modules, page};
 use crate::check::Results;
 use crate::edn::{Float, Value};
 use crate::history::History;
 use crate::results::{RunResult, summarize_by_kind};
+use crate::simulation::Run;
 use crate::stored::ASSESSMENTS_FILE;
 
 /// The styles that this page adds to the shared style sheet.
@@ -77,60 +78,56 @@ pub(super) fn render_page(
     directory: &RunDirectory,
     inputs: &PageInputs<'_>,
     standard_plots: &[String],
-    results: Option<&Results>,
     files: &[String],
 ) -> String {
-    let summary = inputs.summary;
-    let story = results.and_then(Results::diagnosis);
-    let answer = Answer::new(directory, summary, results);
+    let run = inputs.run;
+    let results = run.results();
+    let story = results.diagnosis();
+    let answer = Answer::new(directory, run);
     let verdict_label = answer.run.label();
     let content = html! {
         (answer.render())
-        p { (page::badge(verdict_label)) " " span.quiet { (summary.description) } }
-        (render_headline(&answer.run, summary, results))
+        p { (page::badge(verdict_label)) " " span.quiet { (run.description()) } }
+        (render_headline(&answer.run, results))
         @if let Some(story) = story {
             (explanation::render_figure(story, &inputs.links))
             @if let Some(replay) = story.replay_summary() { p { (replay) } }
         }
-        (render_stacks(directory))
-        @if let Some(results) = results { (render_facts_and_exchange(results, &inputs.links)) }
+        (render_stacks(run))
+        (render_facts_and_exchange(results, &inputs.links))
         (answer.render_lesson())
-        @if let Some(command) = summary.command { h2 { "Replay" } pre { (command) } }
+        @if let Some(command) = run.command() { h2 { "Replay" } pre { (command) } }
         (render_warnings(&answer.run, results))
-        @if let Some(results) = results { (render_checker_details(summary, results, &inputs.links)) }
-        (adversary::render_moves(summary.history))
+        (render_checker_details(run, &inputs.links))
+        (adversary::render_moves(run.history()))
         (render_phases(inputs))
-        (unsuccessful::render_table(summary.history))
+        (unsuccessful::render_table(run.history()))
         (render_file_list(files))
         h2 { "Metrics" }
-        @if let Some(results) = results { (render_metrics(results, summary.history)) }
+        (render_metrics(results, run.history()))
         p.quiet { "Point at a plot for values. Click on an operation to open it in the timeline." }
-        (render_plots(inputs, standard_plots, results))
+        (render_plots(inputs, standard_plots))
         pre #tip hidden {}
         @if story.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
         script { (Html::from_already_escaped_const(include_str!("../assets/plots.js"))) }
     };
-    let subject = answer.title().unwrap_or(summary.workload.name().to_owned());
-    let title = format!("{subject} · {verdict_label} · {}", summary.description);
+    let subject = answer.title().unwrap_or(run.workload().to_owned());
+    let title = format!("{subject} · {verdict_label} · {}", run.description());
     let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, &[STYLE, answer::STYLE].concat(), &nav, &content)
 }
 
 /// Renders the console's headline, and what else is known to have gone wrong.
-fn render_headline(run: &RunResult, summary: &RunSummary<'_>, results: Option<&Results>) -> Html {
-    let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    let abort = failure
-        .as_deref()
-        .or(results.and_then(Results::abort_reason));
+fn render_headline(run: &RunResult, results: &Results) -> Html {
+    let abort = results.abort_reason();
     let reason = match abort {
+        _ if run.ending().blames_harness() => Some(run.reason()),
         Some(text) => text.lines().next().map(str::to_owned),
         None if run.is_untested() => Some(run.reason()),
         None => run.bug_reason(),
     };
     let breach = run.breach().map(|breach| breach.headline.clone());
-    let story = results
-        .and_then(Results::diagnosis)
-        .map(Explanation::headline);
+    let story = results.diagnosis().map(Explanation::headline);
     let mut sentences = [reason, breach, story].into_iter().flatten();
     let headline = sentences.next().unwrap_or_default();
     let is_new = |text: &String| {
@@ -146,11 +143,11 @@ fn render_headline(run: &RunResult, summary: &RunSummary<'_>, results: Option<&R
 }
 
 /// Renders the checker's remarks, and the warnings that the headline does not cover.
-fn render_warnings(run: &RunResult, results: Option<&Results>) -> Html {
+fn render_warnings(run: &RunResult, results: &Results) -> Html {
     let mut warnings = run.warnings.clone();
     warnings.retain(|warning| !(run.has_bug() && run.reason_covers(warning)));
     let mut lines = summarize_by_kind(&warnings, "");
-    lines.extend(results.into_iter().flat_map(Results::remarks));
+    lines.extend(results.remarks());
     html! {
         @if !lines.is_empty() {
             h2 { "Warnings" }
@@ -160,11 +157,12 @@ fn render_warnings(run: &RunResult, results: Option<&Results>) -> Html {
 }
 
 /// Renders the checkers' reports, the meaning of their terms, and the other anomalies.
-fn render_checker_details(summary: &RunSummary<'_>, results: &Results, links: &Links<'_>) -> Html {
+fn render_checker_details(run: &Run, links: &Links<'_>) -> Html {
+    let results = run.results();
     let terms = results
         .terms()
         .into_iter()
-        .filter_map(|term| anomalies::find_by_name(summary.workload.name(), &term));
+        .filter_map(|term| anomalies::find_by_name(run.workload(), &term));
     html! {
         @if let Some(reasons) = results.reasons() {
             details {
@@ -176,18 +174,16 @@ fn render_checker_details(summary: &RunSummary<'_>, results: &Results, links: &L
                         dd { (term.meaning) " " span.quiet { (term.mistake) } }
                     }
                 }
-                (render_other_anomalies(results, summary))
+                (render_other_anomalies(run))
             }
         }
     }
 }
 
 /// Renders where the nodes waited at the end of the run.
-fn render_stacks(directory: &RunDirectory) -> Html {
-    let lines = match directory.stacks() {
-        Ok(stacks) => stacks.lines().into_iter().chain(stacks.note()).collect(),
-        Err(error) => vec![format!("The stacks cannot be read: {error:#}")],
-    };
+fn render_stacks(run: &Run) -> Html {
+    let mut lines = run.stacks().lines();
+    lines.extend(run.stacks().note());
     html! {
         @if !lines.is_empty() { pre.why.stacks { (lines.join("\n")) } }
     }
@@ -228,9 +224,9 @@ fn render_phases(inputs: &PageInputs<'_>) -> Html {
 }
 
 /// Renders a diagram for each anomaly that the main explanation does not cover.
-fn render_other_anomalies(results: &Results, summary: &RunSummary<'_>) -> Html {
+fn render_other_anomalies(run: &Run) -> Html {
     let other_anomalies =
-        Explanation::for_other_anomalies(summary.workload, results, summary.history);
+        Explanation::for_other_anomalies(run.decoder(), run.results(), run.history());
     html! {
         @if !other_anomalies.is_empty() { h2 { "Further anomalies" } }
         @for anomaly_explanation in other_anomalies.iter().take(MAX_EXTRA_DIAGRAMS) {
@@ -242,15 +238,10 @@ fn render_other_anomalies(results: &Results, summary: &RunSummary<'_>) -> Html {
 }
 
 /// Renders all plots, starting with the workload-specific plots.
-fn render_plots(
-    inputs: &PageInputs<'_>,
-    standard_plots: &[String],
-    results: Option<&Results>,
-) -> Html {
-    let history = inputs.summary.history;
+fn render_plots(inputs: &PageInputs<'_>, standard_plots: &[String]) -> Html {
+    let history = inputs.run.history();
     let faults = &inputs.faults;
-    let mut all_charts =
-        results.map_or_else(Vec::new, |results| results.workload().charts(history));
+    let mut all_charts = inputs.run.results().workload().charts(history);
     let title = "Latency of successful operations";
     all_charts.push(latency_chart(title, history, None, faults));
     let chart_svgs = all_charts

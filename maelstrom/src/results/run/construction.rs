@@ -1,146 +1,91 @@
-//! Creates a [`RunResult`] from a run that was checked, that aborted, or that was stored. This is where its ending is
-//! decided.
+//! Creates a [`RunResult`]. Its ending is always what its observations and warnings decide.
 
 use std::mem;
 
-use eddy_harness::analysis::ending::{Doubt, Ending, Failure, Observations, Statement};
-use eddy_harness::cluster::host::Interrupted;
+use eddy_harness::analysis::ending::{Doubt, Ending, Excuse, Observations};
+use eddy_harness::run::store::RunRecord;
 use eddy_harness::run::warning::{Warning, WarningKind};
-use eddy_harness::tools::stacks::Stacks;
 use eddy_inspect::metrics::without_misleading_latencies;
-use eddy_supervised_host::CannotSimulate;
-use rustix::io::Errno;
 
 use super::evidence::shown_warnings;
 use super::{Counts, Evidence, Origin, RunResult};
-use crate::check::{Results, Verdict};
-use crate::edn::Value;
+use crate::check::AbortCause;
 use crate::history::History;
 use crate::results::{Metrics, SlowestValue};
-
-/// A run that Eddy's checkers have examined.
-#[derive(Clone, Copy)]
-pub(crate) struct CheckedRun<'a> {
-    pub results: &'a Results,
-    pub history: &'a History,
-    pub warnings: &'a [Warning],
-    /// Where the nodes waited at the end.
-    pub stacks: &'a Stacks,
-}
+use crate::simulation::Run;
 
 impl RunResult {
-    /// Creates the result of a run that Eddy's checkers have examined.
-    pub(crate) fn checked(run: CheckedRun<'_>) -> RunResult {
-        let mut result = RunResult::checked_with_aside(run);
-        let evidence = &mut result.evidence;
-        evidence.lines.splice(..0, evidence.aside.take());
-        result
-    }
-
-    /// Like [`checked`](RunResult::checked), for a run whose stacks have not been read.
-    pub(crate) fn checked_without_stacks(
-        results: &Results,
-        history: &History,
-        warnings: &[Warning],
-    ) -> RunResult {
-        let run = CheckedRun {
-            results,
-            history,
-            warnings,
-            stacks: &Stacks::default(),
-        };
-        RunResult::checked(run)
-    }
-
-    /// Like [`checked`](RunResult::checked), but the [aside](Evidence::of) stays apart from the other lines.
-    pub(super) fn checked_with_aside(run: CheckedRun<'_>) -> RunResult {
-        let edn = run.results.to_edn();
-        let metrics = Metrics::read(&edn, run.history);
-        let observations = Observations::of(run.results);
-        let warnings = shown_warnings(run.results, run.warnings);
+    /// Returns the result of a run according to Eddy's check.
+    pub(crate) fn of(run: &Run) -> RunResult {
+        let results = run.results();
+        let edn = results.to_edn();
+        let metrics = Metrics::read(&edn, run.history());
+        let has_verdict = run.abort_cause().is_none();
         RunResult {
-            counts: Counts::of(run.history, metrics.operations),
+            origin: Origin {
+                seed: run.record().and_then(RunRecord::known_seed),
+                replay_command: run.command().map(str::to_owned),
+                directory: run.directory().map(Into::into),
+                ..Origin::default()
+            },
+            recovery: run.try_recovery().cloned(),
+            counts: Counts {
+                virtual_time: run.virtual_time(),
+                ..Counts::of(run.history(), metrics.operations)
+            },
             evidence: Evidence::of(run, SlowestValue::read(&edn)),
-            ..RunResult::decide(observations, warnings, metrics)
+            ..RunResult::new(
+                Observations::of(results),
+                shown_warnings(results, run.warnings()),
+                has_verdict.then_some(metrics),
+            )
         }
     }
 
-    /// Creates the result of a run that aborted with this error.
-    pub(crate) fn aborted(error: &anyhow::Error, warnings: &[Warning]) -> RunResult {
-        RunResult {
-            origin: Origin::default(),
-            ending: Ending::of_aborted_run(error, warnings),
-            observations: Observations {
-                verdict: Verdict::Unknown,
-                statement: Some(Statement::of_error(error)),
-                breach: error.downcast_ref().cloned(),
-                ..Observations::default()
-            },
-            metrics: None,
-            warnings: warnings.to_vec(),
-            recovery: None,
-            counts: Counts::default(),
-            evidence: Evidence::default(),
-        }
-    }
-
-    /// Creates the result of a run that the harness could not complete.
-    pub(crate) fn harness_error(error: &anyhow::Error) -> RunResult {
-        RunResult::aborted(error, &[])
-            .excuse(|statement| Ending::Inconclusive(Doubt::HarnessError(statement)))
-    }
-
-    /// Creates the result of a stored run. `results` is the content of its `results.edn`, and `history` may be empty.
-    pub(crate) fn stored(
-        results: &Value,
-        history: &History,
-        metrics: Metrics,
-        observations: Observations,
-        warnings: Vec<Warning>,
-    ) -> RunResult {
-        RunResult {
-            counts: Counts::of(history, metrics.operations),
-            evidence: Evidence {
-                slowest_value: SlowestValue::read(results),
-                ..Evidence::default()
-            },
-            ..RunResult::decide(observations, warnings, metrics)
-        }
-    }
-
-    /// Creates the result of a run of which only the verdict and the metrics were stored.
-    pub(crate) fn from_metrics(metrics: Metrics) -> RunResult {
-        let history = History::default();
-        let observations = Observations::default();
-        RunResult::stored(&Value::Nil, &history, metrics, observations, Vec::new())
-    }
-
-    /// Decides the ending of a run that has a verdict, which is that in `metrics`.
-    pub(super) fn decide(
+    /// Creates a result from what was stored of a run. If there are `metrics`, the verdict is theirs.
+    pub(crate) fn new(
         mut observations: Observations,
         warnings: Vec<Warning>,
-        metrics: Metrics,
+        metrics: Option<Metrics>,
     ) -> RunResult {
-        observations.verdict = metrics.verdict;
+        if let Some(metrics) = &metrics {
+            observations.verdict = metrics.verdict;
+        }
+        let operations = metrics.as_ref().map_or(0, |metrics| metrics.operations);
         RunResult {
             origin: Origin::default(),
             ending: observations.ending(&warnings),
             observations,
-            metrics: Some(without_misleading_latencies(metrics)),
+            metrics: metrics.map(without_misleading_latencies),
             warnings,
             recovery: None,
-            counts: Counts::default(),
+            counts: Counts::of(&History::default(), operations),
             evidence: Evidence::default(),
         }
     }
 
-    /// Replaces the run's verdict with an ending that does not blame the program. `excuse` gets what the run's error or
-    /// its checkers have stated.
-    pub(crate) fn excuse(self, excuse: impl FnOnce(Statement) -> Ending) -> RunResult {
-        RunResult {
-            ending: excuse(self.observations.statement.clone().unwrap_or_default()),
-            metrics: None,
-            ..self
+    /// Creates the result of a run of which only the verdict and the metrics are known.
+    pub(crate) fn from_metrics(metrics: Metrics) -> RunResult {
+        RunResult::new(Observations::default(), Vec::new(), Some(metrics))
+    }
+
+    /// Creates the result of a run that could not be performed.
+    pub(crate) fn of_error(cause: AbortCause, error: &anyhow::Error) -> RunResult {
+        let observations = Observations::of_abort(cause, format!("{error:#}"));
+        RunResult::new(observations, Vec::new(), None)
+    }
+
+    /// Adds what only the run's test knows to the observations and warnings, and decides the ending again.
+    pub(crate) fn revise(&mut self, change: impl FnOnce(&mut Observations, &mut Vec<Warning>)) {
+        change(&mut self.observations, &mut self.warnings);
+        self.ending = self.observations.ending(&self.warnings);
+        if let Ending::NotCounted(Excuse::Overloaded)
+        | Ending::Inconclusive(Doubt::OnlyInSimulation(_)) = self.ending
+        {
+            self.metrics = None;
+        }
+        if let Some(metrics) = &mut self.metrics {
+            metrics.verdict = self.observations.verdict;
         }
     }
 
@@ -165,51 +110,12 @@ impl RunResult {
             ..replay.evidence
         };
     }
-
-    /// Lets the run pass if its only fault is that values arrived after the final reads.
-    pub(crate) fn lift_deadline(&mut self) {
-        if let Ending::Failed(Failure::Late(_)) = self.ending {
-            self.observations.rules.looks_only_for_bugs = true;
-            self.ending = self.observations.ending(&self.warnings);
-        }
-    }
-
-    /// Puts `introduction` before the statement of the run's error or checkers.
-    pub(crate) fn introduce_statement(&mut self, introduction: &str) {
-        let problem = self.problem().unwrap_or_default();
-        let statement = Statement::new(format!("{introduction}: {problem}"));
-        if let Ending::Failed(
-            Failure::Anomaly(old, _) | Failure::Unserved(old) | Failure::Aborted(old, _),
-        ) = &mut self.ending
-        {
-            *old = statement.clone();
-        }
-        self.observations.statement = Some(statement);
-    }
-}
-
-/// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
-/// program cannot be simulated, or the machine has run out of resources.
-pub(crate) fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
-    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
-    let lacks_resources = failure
-        .chain()
-        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
-        .any(|errno| resource_errors.contains(&errno));
-    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
 #[cfg(test)]
 impl RunResult {
     /// Creates the result of a run in which a node crashed.
     pub(crate) fn crashed(reason: &str) -> RunResult {
-        RunResult::aborted(&anyhow::anyhow!("{reason}"), &[])
-    }
-
-    /// Changes what was observed in a run that has a verdict, and decides its ending again.
-    pub(crate) fn revise(&mut self, change: impl FnOnce(&mut Observations, &mut Vec<Warning>)) {
-        change(&mut self.observations, &mut self.warnings);
-        self.metrics.as_mut().unwrap().verdict = self.observations.verdict;
-        self.ending = self.observations.ending(&self.warnings);
+        RunResult::of_error(AbortCause::Node, &anyhow::anyhow!("{reason}"))
     }
 }

@@ -21,12 +21,12 @@ pub(crate) struct Counts {
     pub refusals: Refusals,
     /// The longest time that a client waited for a request that did not succeed.
     pub slowest_failure: Duration,
-    /// How much virtual time the run took. This is set only for runs that were simulated in memory.
+    /// How much time the run took on its host's clock. A stored run does not have it.
     pub virtual_time: Duration,
 }
 
 impl Counts {
-    pub(super) fn of(history: &History, operations: usize) -> Counts {
+    pub(crate) fn of(history: &History, operations: usize) -> Counts {
         Counts {
             operations,
             aimed_crashes: count_aimed_crashes(history),

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use eddy_harness::analysis::ending::{Conclusion, Ending, proofs};
+use eddy_harness::analysis::ending::{Conclusion, proofs};
 use eddy_harness::analysis::explanation::{self, Explanation};
 use eddy_harness::nemesis::describe_file_crashes;
 use eddy_harness::run::warning::{Warning, WarningKind};
 use eddy_harness::tools::stacks::Stacks;
 use eddy_inspect::traffic::Traffic;
 
-use super::CheckedRun;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::results::SlowestValue;
+use crate::simulation::Run;
 
 /// The explanation of a run. A stored run has only some of it.
 #[derive(Clone, Debug, Default)]
@@ -47,24 +47,15 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
-    /// Collects the evidence of a run. The aside is the cause of a request that hung in a valid run, which no other line
-    /// states.
-    pub(super) fn of(run: CheckedRun<'_>, slowest_value: Option<SlowestValue>) -> Evidence {
-        let CheckedRun {
-            results,
-            history,
-            warnings,
-            stacks,
-        } = run;
+    /// Collects the evidence of a run.
+    pub(super) fn of(run: &Run, slowest_value: Option<SlowestValue>) -> Evidence {
+        let (results, warnings, stacks) = (run.results(), run.warnings(), run.stacks());
         let stall = results.stall_diagnosis();
         let cause_name = results
             .diagnosis()
             .and_then(|diagnosis| diagnosis.cause_name);
-        let is_aside = results.verdict() == Verdict::Valid
-            && stall.is_none()
-            && explained_warning(results, warnings).is_none()
-            && cause_name.is_some();
-        let mut lines = evidence_lines(results, stacks);
+        let mut lines = Vec::from_iter(unstated_cause(run));
+        lines.extend(evidence_lines(results, stacks));
         lines.extend(stacks.note());
         // A warning that proves a bug may say the same as a checker's remark, and matters more.
         if proofs(warnings).next().is_none() {
@@ -75,21 +66,29 @@ impl Evidence {
             summary: results.summary(),
             stall_headline: stall.map(Explanation::headline),
             timeouts: timeout_sentence(results),
-            aside: results
-                .diagnosis()
-                .filter(|_| is_aside)
-                .map(Explanation::headline),
+            aside: None,
             cause_name,
             lines,
             exchange_filter: results.exchange().filter(),
             stacks: results.stack_lines(stacks),
             has_lock_wait: stacks.has_lock_wait(),
             covered_warnings: results.covered_warnings(stacks),
-            file_crashes: file_crashes(results, history, warnings),
+            file_crashes: file_crashes(run),
             slowest_value,
             traffic: None,
         }
     }
+}
+
+/// Returns the cause of a request that hung in a valid run, which no other line states.
+pub(super) fn unstated_cause(run: &Run) -> Option<String> {
+    let results = run.results();
+    let diagnosis = results.diagnosis()?;
+    let is_unstated = results.verdict() == Verdict::Valid
+        && results.stall_diagnosis().is_none()
+        && explained_warning(results, run.warnings()).is_none()
+        && diagnosis.cause_name.is_some();
+    is_unstated.then(|| diagnosis.headline())
 }
 
 /// Returns the warnings to show. The one that the diagnosis explains gets its cause, and the notes that merely follow
@@ -135,12 +134,14 @@ pub(crate) fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> 
 }
 
 /// Returns [`Evidence::file_crashes`]. A crash after the events that explain a failure cannot have caused it, and is left out.
-fn file_crashes(results: &Results, history: &History, warnings: &[Warning]) -> Vec<String> {
+fn file_crashes(run: &Run) -> Vec<String> {
+    let history = run.history();
     let crashes = describe_file_crashes(history);
-    let failed_at = results
+    let failed_at = run
+        .results()
         .diagnosis()
         .and_then(|story| story.events.iter().map(|event| event.at).max());
-    let has_failed = || Ending::of(results, warnings).conclusion() == Conclusion::Failed;
+    let has_failed = || run.ending().conclusion() == Conclusion::Failed;
     match failed_at {
         Some(failed_at) if !crashes.is_empty() && has_failed() => {
             let earlier_entries = history.iter().take_while(|entry| entry.time <= failed_at);

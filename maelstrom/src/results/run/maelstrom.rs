@@ -2,44 +2,49 @@
 
 use eddy_harness::analysis::ending::{has_anomaly, proofs};
 
-use super::{CheckedRun, Evidence, RunResult};
-use crate::check::Verdict;
+use super::evidence::unstated_cause;
+use super::{Evidence, RunResult};
+use crate::check::{AbortCause, Verdict};
+use crate::simulation::Run;
 
 impl RunResult {
-    /// Adds Eddy's check to the stored result of a Maelstrom run. The verdict and the metrics remain Maelstrom's, but an
-    /// anomaly that only Eddy finds still fails the run.
-    ///
-    /// `disagreement` says why Eddy's verdict differs, if it does. Each of `problems` names a part of the run that Eddy
-    /// could not read.
-    pub(crate) fn with_check_by_eddy(
-        mut self,
-        run: CheckedRun<'_>,
-        disagreement: Option<String>,
-        problems: &[String],
-    ) -> RunResult {
-        let results = run.results;
-        let Some(metrics) = self.metrics.take() else {
-            self.evidence.lines = results.exchange().unwrapped_lines();
-            self.evidence.exchange_filter = results.exchange().filter();
+    /// Adds Eddy's check of `run` to the result that Maelstrom has stored. The verdict and the metrics remain
+    /// Maelstrom's, but an anomaly that only Eddy finds still fails the run.
+    pub(crate) fn with_check_by_eddy(mut self, run: &Run) -> RunResult {
+        let results = run.results();
+        let mut eddy = RunResult::of(run);
+        if self.observations.abort == Some(AbortCause::Harness) {
+            // What Eddy finds in the history may be the cause, such as offsets that exhaust Maelstrom's memory.
+            self.evidence.aside = results
+                .main_reason()
+                .map(|reason| format!("Eddy's own check reports: {reason}"));
+            self.warnings = eddy.warnings;
             return self;
+        }
+        let Some(metrics) = self.metrics.take() else {
+            return eddy.with_origin(self.origin);
         };
+        let disagreement = run.disagreement().map(ToString::to_string);
         let mut remarks = Vec::new();
         let (observations, warnings, evidence) = match results.adoption_note() {
             Some(note) => {
                 remarks.push(note.to_owned());
-                (self.observations, run.warnings.to_vec(), self.evidence)
+                (self.observations, run.warnings().to_vec(), self.evidence)
             }
             None => {
-                let mut eddy = RunResult::checked_with_aside(run);
+                let cause = unstated_cause(run);
+                eddy.evidence
+                    .lines
+                    .retain(|line| Some(line) != cause.as_ref());
                 let is_valid_on_maelstrom = metrics.verdict == Verdict::Valid;
                 let has_missed_anomaly =
                     is_valid_on_maelstrom && has_anomaly(&results.workload_failures());
-                let proves_bug = has_missed_anomaly || proofs(run.warnings).next().is_some();
+                let proves_bug = has_missed_anomaly || proofs(run.warnings()).next().is_some();
                 // Only a run that passes needs these remarks. The reason for a failed run already begins
                 // with the breach.
                 if is_valid_on_maelstrom && !proves_bug {
                     remarks.extend(results.breach().map(|breach| breach.headline.clone()));
-                    remarks.extend(eddy.evidence.aside.take());
+                    remarks.extend(cause);
                 }
                 // Maelstrom's verdict prevails, unless Eddy proves an anomaly that Maelstrom missed.
                 let is_overruled = disagreement.is_some() && !has_missed_anomaly;
@@ -59,7 +64,11 @@ impl RunResult {
                 (eddy.observations, eddy.warnings, eddy.evidence)
             }
         };
-        remarks.extend(problems.iter().map(|problem| format!("Note: {problem}.")));
+        remarks.extend(
+            run.problems
+                .iter()
+                .map(|problem| format!("Note: {problem}.")),
+        );
         RunResult {
             origin: self.origin,
             counts: self.counts,
@@ -67,7 +76,7 @@ impl RunResult {
                 aside: (!remarks.is_empty()).then(|| remarks.join(" ")),
                 ..evidence
             },
-            ..RunResult::decide(observations, warnings, metrics)
+            ..RunResult::new(observations, warnings, Some(metrics))
         }
     }
 }

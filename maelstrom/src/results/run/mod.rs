@@ -13,18 +13,17 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use eddy_harness::analysis::ending::{
-    AbortCause, Conclusion, Doubt, Ending, Excuse, Failure, Observations, Statement, has_anomaly,
+    Conclusion, Doubt, Ending, Excuse, Failure, Observations, Statement, has_anomaly,
 };
 use eddy_harness::run::phases::Recovery;
 use eddy_harness::run::warning::{Warning, WarningKind};
 
-pub(crate) use construction::{CheckedRun, is_fatal_to_all_runs};
-use counts::Counts;
+pub(crate) use counts::Counts;
 use evidence::Evidence;
 pub(crate) use evidence::evidence_lines;
 
 use super::{MachineLoad, Metrics, summarize_by_kind};
-use crate::check::{Breach, Verdict};
+use crate::check::{AbortCause, Breach, Verdict};
 
 /// The result of one run on Eddy (this test harness) or on Maelstrom. The result may come from a run that just finished
 /// or from the store. Eddy also has built-in results for its reference solutions.
@@ -34,7 +33,7 @@ pub(crate) struct RunResult {
     ending: Ending,
     /// What the ending was decided from, together with the warnings.
     observations: Observations,
-    /// The verdict and the metrics, or `None` if the run aborted or was [excused](RunResult::excuse).
+    /// The verdict and the metrics, or `None` if the run aborted, was discarded, or fails only in simulation.
     pub(super) metrics: Option<Metrics>,
     /// The warnings, which are independent of the verdict. Only a note may be added later.
     pub warnings: Vec<Warning>,
@@ -95,6 +94,11 @@ impl RunResult {
         matches!(self.ending.doubt(), Some(Doubt::HarnessError(_)))
     }
 
+    /// Returns whether the run ended before its history was complete, or has no verdict for another reason.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.metrics.is_none() || self.observations.is_interrupted || self.is_harness_error()
+    }
+
     /// Returns whether a build tool may have spoiled the run.
     pub(crate) fn suspects_build_tool(&self) -> bool {
         matches!(
@@ -153,7 +157,10 @@ impl RunResult {
 
     /// Returns why the verdict is invalid, unknown or missing.
     pub(crate) fn statement(&self) -> Option<&Statement> {
-        self.observations.statement.as_ref()
+        match self.ending.doubt() {
+            Some(Doubt::HarnessError(statement)) => Some(statement),
+            _ => self.observations.statement.as_ref(),
+        }
     }
 
     /// Returns the headline of the [statement](RunResult::statement).
@@ -205,7 +212,7 @@ impl RunResult {
     /// `eddy test -w`. A proven bug is `Invalid` and an unfinished check `Unknown`, whatever the checkers say. A mere
     /// suspicion leaves a valid verdict as it is, so that it fails no script.
     pub(crate) fn reported_verdict(&self) -> Verdict {
-        let verdict = self.verdict().unwrap_or(Verdict::Unknown);
+        let verdict = self.observations.verdict;
         match &self.ending {
             Ending::Passed(_) | Ending::Failed(Failure::Unserved(_) | Failure::Aborted(..)) => {
                 verdict
@@ -220,7 +227,7 @@ impl RunResult {
 
     /// Returns whether the run has failed for a reason that Maelstrom's checkers do not give.
     pub(crate) fn is_worse_than_verdict(&self) -> bool {
-        self.reported_verdict() == Verdict::Invalid && self.verdict() != Some(Verdict::Invalid)
+        self.reported_verdict() == Verdict::Invalid && self.observations.verdict != Verdict::Invalid
     }
 
     /// Returns whether `eddy test -w` counts this run as failed.
@@ -239,6 +246,8 @@ impl RunResult {
     pub(crate) fn failure_kinds(&self) -> BTreeSet<String> {
         let kind = if self.is_untested() {
             "inconclusive"
+        } else if self.abort_cause().is_some() {
+            self.status()
         } else if !self.anomalies().is_empty() || !self.has_failed() {
             return self.anomalies().clone();
         } else if let Some(proof) = self.bug_warning() {

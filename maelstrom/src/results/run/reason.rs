@@ -5,9 +5,10 @@ use eddy_harness::analysis::ending::{
     Doubt, Ending, Excuse, Failure, Pass, Statement, has_only_missing_values,
 };
 use eddy_harness::run::warning::{RecoveryStatus, Warning, WarningKind, Weight};
+use eddy_harness::tools::text::list;
 
 use super::RunResult;
-use crate::check::Verdict;
+use crate::check::{AbortCause, Verdict};
 
 impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
@@ -68,6 +69,14 @@ impl RunResult {
         }
     }
 
+    /// Returns a sentence about the anomalies in the history of an aborted run, if it has any.
+    pub(crate) fn anomaly_before_abort(&self) -> Option<String> {
+        (self.abort_cause().is_some() && self.has_anomaly()).then(|| {
+            let names = list(self.anomalies().clone());
+            format!("The history until then is invalid too ({names}).")
+        })
+    }
+
     /// Returns one line that gives the reason for the run's ending.
     pub(crate) fn reason(&self) -> String {
         match &self.ending {
@@ -80,7 +89,10 @@ impl RunResult {
 
     /// Returns whether the run's [reason](RunResult::reason) states `warning`, or the cause of which it is a symptom.
     pub(crate) fn reason_covers(&self, warning: &Warning) -> bool {
-        if self.evidence.covered_warnings.contains(&warning.kind) {
+        // Whatever the nodes did may follow from what the harness did to them.
+        let is_spoiled =
+            self.ending.blames_harness() && self.observations.abort != Some(AbortCause::Harness);
+        if is_spoiled || self.evidence.covered_warnings.contains(&warning.kind) {
             return true;
         }
         if self.has_bug() && self.is_covered_by_breach(warning) {
@@ -89,9 +101,7 @@ impl RunResult {
         match &self.ending {
             Ending::Failed(Failure::Late(stated) | Failure::AbortedLater(stated))
             | Ending::Inconclusive(
-                Doubt::ScheduleMismatch(stated)
-                | Doubt::LostStartRace(stated)
-                | Doubt::BuildToolOutput(stated),
+                Doubt::ScheduleMismatch(stated) | Doubt::BuildToolOutput(stated),
             ) => warning.kind == stated.kind,
             Ending::Failed(Failure::Stuck(proof) | Failure::Proven(proof)) => warning == proof,
             Ending::Failed(Failure::Anomaly(_, proof)) => {
@@ -130,7 +140,13 @@ impl RunResult {
                 Some(Verdict::Unknown) => with_statement("Unknown verdict", statement),
                 _ => with_statement("Invalid", statement),
             },
-            Failure::Aborted(statement, _) => with_statement("Aborted", statement),
+            Failure::Aborted(statement, _) => {
+                let abort = with_statement("Aborted", statement);
+                match self.anomaly_before_abort() {
+                    Some(anomaly) => format!("{}. {anomaly}", abort.trim_end_matches('.')),
+                    None => abort,
+                }
+            }
             Failure::AbortedLater(crash) => with_warning("Aborted after the history", crash),
             Failure::Stuck(proof) | Failure::Proven(proof) => self
                 .describe_stall(proof)
@@ -165,7 +181,10 @@ impl RunResult {
                 "A suspicion that only Eddy's recovery check can confirm",
                 suspicion,
             ),
-            Doubt::LostStartRace(race) => with_warning("Lost a race with Maelstrom's start", race),
+            Doubt::IgnoredNode(node) if node.kind == WarningKind::LostStartRace => {
+                with_warning("Lost a race with Maelstrom's start", node)
+            }
+            Doubt::IgnoredNode(node) => with_warning("The test harness failed", node),
             Doubt::BuildToolOutput(output) => {
                 with_warning("Valid, but Maelstrom would ignore the node", output)
             }

@@ -20,8 +20,9 @@ use super::confidence::lower_bound;
 use super::print_progress;
 use crate::Workbench;
 use crate::run::console::print_fitted;
-use crate::run::{FinishedRun, perform_run};
+use crate::run::perform_run;
 use crate::seed::Seed;
+use crate::simulation::Run;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, TestSpec, Verbosity};
@@ -49,19 +50,19 @@ const DEFAULT_SEARCH_TIME_LIMIT_SECS: u64 = 300;
 pub(crate) fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
-    original_run: &FinishedRun,
+    original_run: &Run,
     search_time_limit_secs: Option<u64>,
     workbench: &Workbench,
-) -> Option<FinishedRun> {
+) -> Option<Run> {
     let seconds = search_time_limit_secs.unwrap_or(DEFAULT_SEARCH_TIME_LIMIT_SECS);
     // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
     let mut search = Search {
-        original_failures: original_run.results.failures(),
+        original_failures: original_run.results().failures(),
         original_faults: faults_cited_as_causes(original_run),
         seed,
         deadline,
-        run_duration: original_run.history.end(),
+        run_duration: original_run.history().end(),
         cancellation: spec.session.cancellation.clone(),
         total_runs: 0,
     };
@@ -89,7 +90,7 @@ pub(crate) fn shrink_real_time(
             trials.last_failure.or(candidate.trials.last_failure)
         }
         None => {
-            search.run_duration = original_run.history.end();
+            search.run_duration = original_run.history().end();
             let trials = search.run_confirmation_trials(spec);
             print_fitted(&format!("\n{}", search.outcome_message(&trials, false)));
             None
@@ -122,10 +123,10 @@ fn confirm_smallest<T>(
 }
 
 /// Returns the kinds of fault, such as `partition`, that Eddy's diagnosis blames for the failure of `run`.
-fn faults_cited_as_causes(run: &FinishedRun) -> BTreeSet<String> {
-    let explanation = run.results.diagnosis();
+fn faults_cited_as_causes(run: &Run) -> BTreeSet<String> {
+    let explanation = run.results().diagnosis();
     explanation.map_or_else(BTreeSet::new, |explanation| {
-        explanation.faults(&run.history)
+        explanation.faults(run.history())
     })
 }
 
@@ -150,7 +151,7 @@ struct Trials {
     count: u64,
     failed: u64,
     /// The last run that failed.
-    last_failure: Option<FinishedRun>,
+    last_failure: Option<Run>,
     /// How long the longest run took.
     longest_duration: Duration,
 }
@@ -273,11 +274,12 @@ impl Search {
         let seed = Seed(self.seed.0.wrapping_add(seed_offset));
         let start_time = Instant::now();
         // A run that aborts differs from the original failure, so it does not count as a reproduction.
-        let Ok(finished) = perform_run(spec, seed, Verbosity::Quiet) else {
+        let run = perform_run(spec, seed, Verbosity::Quiet).ok();
+        let Some(finished) = run.filter(|run| run.abort_cause().is_none()) else {
             return;
         };
         trials.longest_duration = trials.longest_duration.max(start_time.elapsed());
-        let failures = finished.results.failures();
+        let failures = finished.results().failures();
         let faults = faults_cited_as_causes(&finished);
         if is_same_failure(
             [&failures, &self.original_failures],

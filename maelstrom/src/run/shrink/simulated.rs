@@ -14,7 +14,7 @@ use eddy_harness::tools::progress;
 use super::print_progress;
 use crate::exit::usage_error;
 use crate::run::console::print_fitted;
-use crate::run::perform_run;
+use crate::run::{perform_run, print_run};
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use crate::spec::{Reporting, RunPlan, TestSpec, Verbosity, command_line, with_flag};
@@ -32,11 +32,8 @@ pub(crate) fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reportin
     let Some(reduction) = find_smallest_run(spec, seed, reporting)? else {
         return Ok(false);
     };
-    match perform_run(&spec.reduced(&reduction), seed, Verbosity::Quiet) {
-        Ok(finished) => finished.print(reporting.output()),
-        // An error is expected here if the original failure was a node crash.
-        Err(failure) => print_fitted(&format!("{failure:#}")),
-    }
+    let run = perform_run(&spec.reduced(&reduction), seed, Verbosity::Quiet)?;
+    print_run(&run, reporting.output());
     Ok(true)
 }
 

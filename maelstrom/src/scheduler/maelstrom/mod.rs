@@ -32,6 +32,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Error, Result, bail};
+use eddy_harness::analysis::ending::Conclusion;
+use eddy_harness::analysis::run::Source;
 use eddy_harness::cluster::host::Interrupted;
 use eddy_harness::run::store::{
     INTERRUPTED_REASON, MAELSTROM_STORE, MaelstromFailure, RunDirectory, RunState, create_in_store,
@@ -39,14 +41,14 @@ use eddy_harness::run::store::{
 };
 use eddy_harness::tools::stderr::eprint_line;
 
+use crate::check::AbortCause;
 use crate::history::History;
 use crate::report::write_maelstrom_report;
 use crate::results::{LoadMeter, RunResult};
 use crate::run::with_messages_if_assessed;
+use crate::simulation::Run;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
-use crate::stored::{
-    Analysis, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, Source, StoredRun, find_runs,
-};
+use crate::stored::{MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, find_runs};
 
 pub(crate) use data_dir::DataDir;
 pub(super) use estimate::{Estimate, format_roughly, total_s};
@@ -146,8 +148,6 @@ impl Maelstrom {
             .claim_run(new_runs)
             .ok_or_else(|| transcript.missing_run_error(self.wrapper()))?;
 
-        // Point the store's symlinks, such as `latest`, to this run.
-        print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
         if let Some(load) = load {
             load.store(run.path());
         }
@@ -159,7 +159,26 @@ impl Maelstrom {
             fs::write(run.file(MAELSTROM_STAMP_FILE), &build.stamp).context(MAELSTROM_STAMP_FILE),
         ];
         print_warnings(&run, warnings_for_failed_writes(writes));
-        analyze_and_report(&run, spec, &transcript)
+        let mut result = analyze_and_report(&run, spec, &transcript);
+        // Maelstrom stores every run, but the further run with partitions is kept only if it does not pass.
+        if let Ok(result) = &mut result
+            && spec.looks_only_for_bugs
+            && result.conclusion() == Conclusion::Passed
+            && fs::remove_dir_all(run.path()).is_ok()
+        {
+            result.origin.directory = None;
+            if let Some(newest) = earlier_runs.first() {
+                let workload = newest
+                    .parent()
+                    .and_then(Path::file_name)
+                    .unwrap_or_default();
+                RunDirectory::open(newest).link_from(&maelstrom_store, &workload.to_string_lossy());
+            }
+        } else {
+            // Point the store's symlinks, such as `latest`, to this run.
+            print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
+        }
+        result
     }
 
     /// Returns the `maelstrom test` command that runs `spec`, as a line for a shell.
@@ -211,46 +230,42 @@ fn analyze_and_report(
     spec: &TestSpec,
     transcript: &Transcript,
 ) -> Result<RunResult> {
-    let harness_error = match run.maelstrom_failure() {
-        Some(MaelstromFailure::Harness(cause)) => Some(format!(
-            "{cause}\nIts log is {}.",
-            run.file("jepsen.log").display()
-        )),
-        _ => None,
-    };
-    let history = match (run.has_history().then(|| run.history()), &harness_error) {
+    let log_hint = format!("Its log is {}.", run.file("jepsen.log").display());
+    let history = match (
+        run.has_history().then(|| run.history()),
+        run.maelstrom_failure(),
+    ) {
         (Some(Ok(history)), _) => history,
-        (_, Some(error)) => bail!("{error}"),
-        (Some(Err(error)), None) => return Err(error),
-        (None, None) => History::default(),
+        (_, Some(MaelstromFailure::Harness(cause))) => bail!("{cause}\n{log_hint}"),
+        (Some(Err(error)), _) => return Err(error),
+        (None, _) => History::default(),
     };
     let stored = StoredRun::as_stored(run, &history);
-    let settings = match stored.record {
+    let Some(result) = stored.result.filter(|_| !stored.is_interrupted) else {
+        return Err(transcript.unfinished_run_error());
+    };
+    let settings = match &stored.record {
         Some(record) => record.settings(&*spec.workload),
         None => spec.settings.clone(),
     };
-    let analysis = Analysis::new(history, Source::Run(run), &spec.workload, &settings);
-    if let Some(error) = harness_error {
-        // What Eddy finds in the history may be the cause, such as offsets that exhaust Maelstrom's memory.
-        let mut result = RunResult::harness_error(&Error::msg(error));
-        result.evidence.aside = analysis
-            .results
-            .main_reason()
-            .map(|reason| format!("Eddy's own check reports: {reason}"));
-        result.warnings = analysis.warnings;
-        result.origin.directory = Some(run.path().to_owned());
-        return Ok(result);
+    let checked = Run::read(
+        history,
+        Source::Run(run),
+        stored.record,
+        &spec.workload,
+        &settings,
+    );
+    let mut result = result.with_check_by_eddy(&checked);
+    if result.is_harness_error() {
+        let text = format!("{}\n{log_hint}", result.explanation().unwrap_or_default());
+        let mut error = RunResult::of_error(AbortCause::Harness, &Error::msg(text));
+        (error.origin, error.warnings, error.evidence) =
+            (result.origin, result.warnings, result.evidence);
+        return Ok(error);
     }
-    let mut result = match stored.result {
-        Some(result) if !stored.is_interrupted => {
-            with_messages_if_assessed(result.explained_by(&analysis), spec, || {
-                analysis.trace.messages.clone()
-            })
-        }
-        _ => return Err(transcript.unfinished_run_error()),
-    };
+    result = with_messages_if_assessed(result, spec, &checked);
     result.origin.has_failed_to_start = result.abort_cause().is_some() && !have_nodes_started(run);
-    let problems = write_maelstrom_report(run, &*spec.workload, analysis)
+    let problems = write_maelstrom_report(run, checked)
         .unwrap_or_else(|error| vec![format!("the report is missing: {error:#}")]);
     print_warnings(run, problems);
     Ok(result)

@@ -2,6 +2,7 @@
 //! print the command that replays a run.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use eddy_harness::cluster::host::TimerScale;
@@ -59,25 +60,31 @@ pub(crate) fn command_line_without_seed(spec: &TestSpec) -> String {
 /// `make` starts it, because it is probably not on the `PATH`. `scripts/eddy-container` passes its own name as
 /// `argv[0]`, so that the commands work outside the container.
 pub(crate) fn own_program_name() -> String {
-    display_name_for(&started_as())
+    display_name_for(started_as())
 }
 
 /// Like [`own_program_name`], for a command that the user runs in another directory.
 pub(crate) fn own_program_name_elsewhere() -> String {
     let program = started_as();
-    match std::path::absolute(&program) {
+    match std::path::absolute(program) {
         Ok(path) if program.contains('/') => display_name_for(&path.to_string_lossy()),
-        _ => display_name_for(&program),
+        _ => display_name_for(program),
     }
 }
 
-/// Returns `argv[0]`. Unit tests get the one that `make` passes, because the length of their own would decide where
-/// lines wrap.
-fn started_as() -> String {
-    if cfg!(test) {
-        return "target/release/eddy".to_owned();
-    }
-    std::env::args().next().unwrap_or_default()
+/// The name under which the user has started this program, once the command line has been read.
+static STARTED_AS: OnceLock<String> = OnceLock::new();
+
+/// Records `argv[0]` for the commands that Eddy suggests.
+pub(crate) fn set_own_program_name(name: String) {
+    STARTED_AS.get_or_init(|| name);
+}
+
+/// Returns `argv[0]`. Where Eddy is only a library, the commands name the program that `make` builds.
+fn started_as() -> &'static str {
+    STARTED_AS
+        .get()
+        .map_or("target/release/eddy", String::as_str)
 }
 
 fn display_name_for(path: &str) -> String {

@@ -15,9 +15,9 @@ use std::time::Duration;
 use eddy::check;
 use eddy::edn::Value as Edn;
 use eddy::history::{self, History, Kind, Operation, Process};
-use eddy::internal::{self, RunSummary};
+use eddy::internal::{self, Outcome};
 use eddy::simulation::{Warning, WarningKind};
-use eddy::workload::{self, Decoder, Settings};
+use eddy::workload;
 use rig::{Reports, count_elements, decode_embedded_data, parse_svg, simulate_hostile_gossip};
 use serde_json::Value as Json;
 
@@ -136,25 +136,13 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
 
 #[test]
 fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
-    let history = History::default();
-    let mut results = check::check(
-        &history,
-        &workload::Echo,
-        &Settings::with_unknown_nodes(&workload::Echo),
-        None,
+    let mut run = rig::check(
+        workload::Echo,
+        Outcome::of_history(History::default(), Vec::new()),
     );
-    let verdict = results.verdict();
-    let summary = RunSummary {
-        workload: Decoder::of(&workload::Echo),
-        description: "",
-        command: None,
-        history: &history,
-        journal: None,
-        failure: None,
-        warnings: &[],
-    };
-    let missing_directory = Path::new("/nonexistent/directory");
-    let warnings = internal::write(missing_directory, &summary, Some(&mut results));
+    let verdict = run.results().verdict();
+    let warnings = internal::write_pages(Path::new("/nonexistent/directory"), &mut run, &[]);
+    let results = run.results();
     // There is one warning for each file that could not be written.
     assert_eq!(warnings.len(), 6, "{warnings:?}");
     for name in ["timeline.html", "latency-raw.svg"] {
@@ -172,26 +160,15 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let history = eddy_checkers::notation::history(text);
-    let settings = Settings::with_unknown_nodes(&workload::GSet);
     let render_index = |kind| {
-        let directory = tempfile::tempdir().unwrap();
-        let summary = RunSummary {
-            workload: Decoder::of(&workload::GSet),
-            description: "",
-            command: None,
-            history: &history,
-            journal: None,
-            failure: None,
-            warnings: &[Warning {
-                kind,
-                node: None,
-                count: 1,
-                first: "the example".to_owned(),
-            }],
+        let warning = Warning {
+            kind,
+            node: None,
+            count: 1,
+            first: "the example".to_owned(),
         };
-        let mut results = check::check(&history, &workload::GSet, &settings, None);
-        internal::write(directory.path(), &summary, Some(&mut results));
-        let page = fs::read_to_string(directory.path().join("index.html")).unwrap();
+        let outcome = Outcome::of_history(history.clone(), vec![warning]);
+        let page = Reports::of(rig::check(workload::GSet, outcome)).read("index.html");
         assert!(page.contains("the example"), "{page}");
         page
     };
@@ -202,27 +179,19 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
 
 #[test]
 fn report_of_an_aborted_run_shows_the_reason() {
-    let run = simulate_hostile_gossip(20.0);
-    let directory = tempfile::tempdir().unwrap();
-    let failure = anyhow::anyhow!("node <n0> crashed");
-    let summary = RunSummary {
-        workload: run.decoder(),
-        description: "",
-        command: None,
-        history: run.history(),
-        journal: Some(run.journal()),
-        failure: Some(&failure),
-        warnings: &[],
-    };
-    let warnings = internal::write(directory.path(), &summary, None);
-    assert_eq!(warnings, [""; 0]);
-    let page = fs::read_to_string(directory.path().join("index.html")).unwrap();
+    let history = simulate_hostile_gossip(20.0).history().clone();
+    let mut outcome = Outcome::of_history(history, Vec::new());
+    outcome.failure = Some(anyhow::anyhow!("node <n0> crashed"));
+    outcome.abort_cause = Some(check::AbortCause::Node);
+    let reports = Reports::of(rig::check(workload::Broadcast, outcome));
+    assert_eq!(reports.warnings, [""; 0]);
+    let page = reports.read("index.html");
     assert!(
         page.contains("aborted") && page.contains("&gt; crashed"),
         "{page}"
     );
-    assert!(!page.contains("results.edn"), "there are no results");
-    assert!(directory.path().join("messages.html").is_file());
+    assert!(!page.contains("results.edn"), "there is no verdict");
+    assert!(reports.directory().join("messages.html").is_file());
 }
 
 #[test]
@@ -235,7 +204,7 @@ fn per_key_histories_and_anomaly_files_are_written() {
          {:process :nemesis :type :info :f :start-partition :value nil :time 2}
          {:process 0 :type :ok :f :read :value [7 3] :time 3}",
     );
-    let reports = Reports::write(&register_history, None, &workload::LinKv);
+    let reports = Reports::write(&register_history, workload::LinKv);
     assert_eq!(reports.warnings, [""; 0]);
     let history = reports.read("independent/7/history.edn");
     let key_history = history::read_edn(&history).unwrap();
@@ -261,7 +230,7 @@ fn per_key_histories_and_anomaly_files_are_written() {
          {:process 0 :type :invoke :f :txn :value [[:r 1 nil]] :time 2}
          {:process 0 :type :ok :f :txn :value [[:r 1 [1]]] :time 3}",
     );
-    let reports = Reports::write(&txn_history, None, &workload::TxnListAppend);
+    let reports = Reports::write(&txn_history, workload::TxnListAppend);
     let text = reports.read("elle/G1a.txt");
     assert!(text.contains("found: 1"), "{text}");
 }
@@ -298,7 +267,7 @@ fn large_history_report_is_complete_and_bounded_in_size() {
             value.clone(),
         )
     });
-    let reports = Reports::write(&History::new(operations), None, &workload::GSet);
+    let reports = Reports::write(&History::new(operations), workload::GSet);
     assert!(reports.file_size("latency-raw.svg") < 1_000_000);
     assert!(reports.file_size("latency-quantiles.svg") < 100_000);
     assert!(reports.file_size("rate.svg") < 100_000);
@@ -317,7 +286,7 @@ fn every_golden_history_can_be_rendered() {
         let folder = folder.unwrap().path();
         let history = history::read_file(&folder.join("history.edn.gz")).unwrap();
         // Any workload will do, because this test ignores the verdict.
-        let reports = Reports::write(&history, None, &workload::Echo);
+        let reports = Reports::write(&history, workload::Echo);
         assert_eq!(reports.warnings, [""; 0], "{}", folder.display());
         for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {
             parse_svg(&reports.read(name));
@@ -337,7 +306,7 @@ fn every_golden_history_can_be_rendered() {
 
 #[test]
 fn empty_history_can_be_rendered() {
-    let reports = Reports::write(&History::default(), None, &workload::Kafka);
+    let reports = Reports::write(&History::default(), workload::Kafka);
     assert_eq!(reports.warnings, [""; 0]);
     parse_svg(&reports.read("latency-raw.svg"));
     parse_svg(&reports.read("rate.svg"));

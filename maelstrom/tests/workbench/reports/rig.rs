@@ -3,14 +3,17 @@
 
 use std::cell::Cell;
 use std::fs;
+use std::sync::Arc;
 
-use eddy::check::{self, Results};
+use eddy::check::Results;
 use eddy::history::History;
-use eddy::internal::{self, RunSummary};
+use eddy::internal::{self, Outcome, PendingRun, Plan};
 use eddy::nemesis::{Fault, Kill, Partition};
 use eddy::net::Latency;
+use eddy::seed::Seed;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload::{self, Decoder, Settings, Workload};
+use eddy::workload::{self, Settings, Workload};
+use eddy_harness::run::store::RunRecord;
 use glomers::prelude::*;
 use roxmltree::Document;
 use serde_json::json;
@@ -60,6 +63,19 @@ pub(super) fn simulate_hostile_gossip(rate: f64) -> Run {
         .run(load)
 }
 
+/// Checks the outcome of a run whose replay command is hostile.
+pub(super) fn check(workload: impl Workload + 'static, outcome: Outcome) -> Run {
+    let settings = Settings::with_unknown_nodes(&workload);
+    let record = RunRecord {
+        command: Some(HOSTILE_TEXT.to_owned()),
+        ..RunRecord::default()
+    };
+    let plan = Plan::new(Arc::new(workload), settings, Seed(0));
+    PendingRun::new(&plan, String::new())
+        .with_record(record)
+        .check(outcome)
+}
+
 /// A temporary directory with the report files of a run.
 pub(super) struct Reports {
     directory: tempfile::TempDir,
@@ -70,28 +86,23 @@ pub(super) struct Reports {
 
 impl Reports {
     pub(super) fn from_run(run: &Run) -> Reports {
-        Reports::write(run.history(), Some(run), &workload::Broadcast)
+        Reports::of(run.clone())
     }
 
-    /// Checks `history` and writes its report files. If `run` is given, the reports also show the run's messages.
-    pub(super) fn write(history: &History, run: Option<&Run>, workload: &dyn Workload) -> Reports {
-        let directory = tempfile::tempdir().unwrap();
-        let mut results = check::check(
-            history,
+    /// Checks `history` and writes its report files.
+    pub(super) fn write(history: &History, workload: impl Workload + 'static) -> Reports {
+        Reports::of(check(
             workload,
-            &Settings::with_unknown_nodes(workload),
-            None,
-        );
-        let summary = RunSummary {
-            workload: Decoder::of(workload),
-            description: HOSTILE_TEXT,
-            command: Some(HOSTILE_TEXT),
-            history,
-            journal: run.map(Run::journal),
-            failure: None,
-            warnings: &[],
-        };
-        let warnings = internal::write(directory.path(), &summary, Some(&mut results));
+            Outcome::of_history(history.clone(), Vec::new()),
+        ))
+    }
+
+    pub(super) fn of(mut run: Run) -> Reports {
+        let directory = tempfile::tempdir().unwrap();
+        run.set_description(HOSTILE_TEXT.to_owned());
+        run.explain(None);
+        let warnings = internal::write_pages(directory.path(), &mut run, &[]);
+        let results = run.results().clone();
         Reports {
             directory,
             results,

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{AbortCause, Doubt, Ending, Excuse, Failure, Pass, Statement};
-use crate::cluster::host::{Hang, TooManyMessages};
+use super::{Doubt, Ending, Excuse, Failure, Pass, Statement};
 use crate::edn::Value;
-use crate::run::check::{Breach, Results, Rules, VALID_IN_EDDY, Verdict};
-use crate::run::phases::Storm;
+use crate::run::check::{AbortCause, Breach, PassRules, Results, VALID_IN_EDDY, Verdict};
 use crate::run::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 
 /// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not
@@ -18,15 +16,17 @@ pub(in crate::analysis) const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wro
 /// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
 const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
-/// What is known about a run that has a verdict, apart from its warnings.
+/// What is known about a run, apart from its warnings.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
     /// The verdict of the checkers.
     pub verdict: Verdict,
     /// The names of the checkers' failures.
     pub failures: BTreeSet<String>,
-    /// Why the verdict is not valid.
+    /// Why the run aborted, or else why the verdict is not valid.
     pub statement: Option<Statement>,
+    /// What aborted the run, if anything did. The verdict is then that of the history so far.
+    pub abort: Option<AbortCause>,
     /// How the nodes broke the protocol, if they did.
     pub breach: Option<Breach>,
     /// What the recovery check saw.
@@ -40,7 +40,11 @@ pub struct Observations {
     /// The remarks of the workload's checker, which count as warnings.
     pub remarks: Vec<String>,
     /// The rules of the run's test.
-    pub rules: Rules,
+    pub rules: PassRules,
+    /// Whether the machine was overloaded during a real-time run that is one of many.
+    pub was_overloaded: bool,
+    /// If a simulated run crashed or stalled, but the program works in real time, the line that says so.
+    pub real_time_finding: Option<String>,
 }
 
 impl Ending {
@@ -48,29 +52,19 @@ impl Ending {
     pub fn of(results: &Results, warnings: &[Warning]) -> Ending {
         Observations::of(results).ending(warnings)
     }
-
-    /// Returns how a run ended that has no verdict, because a node crashed or did not answer during the setup.
-    pub fn of_aborted_run(error: &anyhow::Error, warnings: &[Warning]) -> Ending {
-        if let Some(race) = find(warnings, WarningKind::LostStartRace) {
-            return Ending::Inconclusive(Doubt::LostStartRace(race));
-        }
-        let statement = Statement::of_error(error);
-        let breach = error.downcast_ref::<Breach>();
-        if breach.is_some_and(|breach| breach.kind == WarningKind::BuildToolOutput) {
-            return Ending::Inconclusive(Doubt::BuildToolFailure(statement));
-        }
-        let cause = if error.is::<Hang>() {
-            AbortCause::Hang
-        } else if error.is::<Storm>() || error.is::<TooManyMessages>() {
-            AbortCause::Flood
-        } else {
-            AbortCause::Other
-        };
-        Ending::Failed(Failure::Aborted(statement, cause))
-    }
 }
 
 impl Observations {
+    /// Returns the observations of a run that aborted, and of which nothing else is known.
+    pub fn of_abort(cause: AbortCause, reason: String) -> Observations {
+        Observations {
+            verdict: Verdict::Unknown,
+            statement: Some(Statement::new(reason)),
+            abort: Some(cause),
+            ..Observations::default()
+        }
+    }
+
     /// Collects the observations from the results of Eddy's checkers.
     pub fn of(results: &Results) -> Observations {
         let verdict = results.verdict();
@@ -78,22 +72,62 @@ impl Observations {
             verdict,
             failures: results.failures(),
             statement: Statement::of_results(results),
+            abort: results.abort_cause(),
             breach: results.breach().cloned(),
             recovery: results.recovery_observation(),
             is_valid_in_eddy: verdict == Verdict::Unknown && is_valid_in_eddy(&results.to_edn()),
-            is_interrupted: results.is_interrupted() && results.abort_reason().is_none(),
+            is_interrupted: results.is_interrupted() && results.abort_cause().is_none(),
             has_acceptable_service: results.has_acceptable_service(),
             remarks: results.remarks(),
-            rules: results.rules,
+            rules: results.rules(),
+            was_overloaded: false,
+            real_time_finding: None,
         }
     }
 
-    /// Returns how the run ended. Proof of a bug takes precedence over a doubt, and a doubt over a pass.
+    /// Returns how the run ended.
     pub fn ending(&self, warnings: &[Warning]) -> Ending {
-        // Whatever else went wrong may follow from the node that Maelstrom ignored.
-        if let Some(race) = find(warnings, WarningKind::LostStartRace) {
-            return Ending::Inconclusive(Doubt::LostStartRace(race));
+        if let Some(headline) = self.real_time_finding.clone() {
+            return Ending::Inconclusive(Doubt::OnlyInSimulation(Statement {
+                headline,
+                ..self.statement()
+            }));
         }
+        let ending = match (
+            warnings
+                .iter()
+                .find(|warning| warning.kind.blames_harness()),
+            self.abort,
+        ) {
+            (Some(disk), _) if disk.kind == WarningKind::FullDisk => {
+                Ending::Inconclusive(Doubt::HarnessError(Statement::new(&disk.first)))
+            }
+            (Some(node), _) => Ending::Inconclusive(Doubt::IgnoredNode(node.clone())),
+            (None, Some(cause)) => self.ending_of_abort(cause),
+            (None, None) => self.ending_of_verdict(warnings),
+        };
+        match ending {
+            Ending::Passed(_) => ending,
+            _ if self.was_overloaded => Ending::NotCounted(Excuse::Overloaded),
+            _ => ending,
+        }
+    }
+
+    fn ending_of_abort(&self, cause: AbortCause) -> Ending {
+        let statement = self.statement();
+        match cause {
+            AbortCause::Hang | AbortCause::Flood | AbortCause::Node => {
+                Ending::Failed(Failure::Aborted(statement, cause))
+            }
+            AbortCause::BuildTool => Ending::Inconclusive(Doubt::BuildToolFailure(statement)),
+            AbortCause::Simulator => Ending::Inconclusive(Doubt::NotSimulated(statement)),
+            AbortCause::Harness => Ending::Inconclusive(Doubt::HarnessError(statement)),
+        }
+    }
+
+    /// Returns the ending of a run that did not abort. Proof of a bug takes precedence over a doubt, and a doubt over a
+    /// pass.
+    fn ending_of_verdict(&self, warnings: &[Warning]) -> Ending {
         let proof = self.best_proof(warnings);
         if proof.is_none() && has_only_missing_values(&self.failures) {
             let has_deadline = !self.rules.looks_only_for_bugs;

@@ -1,6 +1,5 @@
 //! The ways in which a run can end, and what each says about the program. The command line and the Rust API both use
-//! this module. An [`Ending`] carries its evidence, and only [`Observations::ending`] and [`Ending::of_aborted_run`]
-//! derive one from a run.
+//! this module. An [`Ending`] carries its evidence, and only [`Observations::ending`] derives one from a run.
 //!
 //! One rule applies to every ending. A pass needs an observation. A failure needs a contradiction or an exhausted
 //! budget. Anything else is inconclusive. A pattern may explain a result, and never decides one.
@@ -19,6 +18,7 @@ pub(super) use decision::MISSING_VALUE_ANOMALIES;
 pub use decision::{Observations, has_anomaly, has_only_missing_values, proofs};
 pub use statement::Statement;
 
+use crate::run::check::AbortCause;
 use crate::run::warning::Warning;
 
 /// A search is inconclusive if fewer than one in this many runs has a verdict.
@@ -83,17 +83,6 @@ pub enum Failure {
     Denied,
 }
 
-/// What the nodes did to abort a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AbortCause {
-    /// A node was alive but did not respond, as in an endless loop.
-    Hang,
-    /// The nodes sent too many messages.
-    Flood,
-    /// A node crashed, did not start or exceeded another limit.
-    Other,
-}
-
 /// Why a run is inconclusive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Doubt {
@@ -106,8 +95,8 @@ pub enum Doubt {
     Unobserved(Option<Warning>),
     /// A warning raises a suspicion, and no recovery check confirmed or refuted it.
     Unconfirmed(Warning),
-    /// Maelstrom ignored a node that wrote to a peer or a service before Maelstrom had started it.
-    LostStartRace(Warning),
+    /// Maelstrom ignored a node that had done nothing wrong.
+    IgnoredNode(Warning),
     /// A build tool may have written to the node's stdout. The run shows no bug of the node itself.
     BuildToolOutput(Warning),
     /// A build tool may have prevented the node's start.
@@ -191,6 +180,14 @@ impl Ending {
     /// Returns whether the recovery check found the cluster stuck or a value lost, and the checkers nothing worse.
     pub fn is_stuck(&self) -> bool {
         matches!(self.failure(), Some(Failure::Stuck(_)))
+    }
+
+    /// Returns whether the harness has spoiled the run, so that neither its verdict nor its metrics are the program's.
+    pub fn blames_harness(&self) -> bool {
+        matches!(
+            self.doubt(),
+            Some(Doubt::HarnessError(_) | Doubt::IgnoredNode(_))
+        )
     }
 
     /// Returns whether a run that was interrupted with this ending would have failed in any case.

@@ -45,18 +45,16 @@ impl Statement {
         }
     }
 
-    /// Returns why the verdict is not valid, or `None` if there is nothing to explain.
-    pub fn of_results(results: &Results) -> Option<Statement> {
+    /// Returns why the run aborted or the verdict is not valid, or `None` if there is nothing to explain.
+    pub(super) fn of_results(results: &Results) -> Option<Statement> {
+        if let Some(reason) = results.abort_reason() {
+            return Some(Statement::new(reason));
+        }
         let text = results.explanation()?;
         Some(match results.main_reason() {
             Some(main_reason) => Statement::with_main_reason(text, &main_reason),
             None => Statement::new(text),
         })
-    }
-
-    /// Returns the error with all of its causes.
-    pub fn of_error(error: &anyhow::Error) -> Statement {
-        Statement::new(format!("{error:#}"))
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::decision::is_valid_in_eddy;
 use super::{Observations, Statement};
 use crate::edn::Value;
-use crate::run::check::{Rules, Verdict};
+use crate::run::check::{AbortCause, PassRules, Verdict};
 use crate::run::warning::{RecoveryObservation, Warning};
 
 const KEY: &str = "observations";
@@ -21,7 +21,10 @@ struct Stored {
     headline: Option<String>,
     acceptable_service: bool,
     remarks: Vec<String>,
-    rules: Rules,
+    rules: PassRules,
+    /// [`RunDirectory::abort`](crate::run::store::RunDirectory::abort) reads this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    abort: Option<AbortCause>,
 }
 
 impl Observations {
@@ -34,16 +37,17 @@ impl Observations {
             acceptable_service: self.has_acceptable_service,
             remarks: self.remarks,
             rules: self.rules,
+            abort: self.abort,
         });
     }
 
     /// Reads the rules of a stored run from the content of its `results.json`.
-    pub fn stored_rules(json: &Json) -> Rules {
+    pub(in crate::analysis) fn stored_rules(json: &Json) -> PassRules {
         Stored::deserialize(&json[KEY]).unwrap_or_default().rules
     }
 
-    /// Reads the observations of a stored run from the content of its `results.edn` and `results.json`. The latter may
-    /// be `null`. `statement` is the run's explanation, whose headline is replaced if the run has stored one.
+    /// Reads the observations of a stored run from the content of its `results.edn` and `results.json`. Either may be
+    /// nil. `statement` is the run's explanation, whose headline is replaced if the run has stored one.
     pub fn read(edn: &Value, json: &Json, mut statement: Option<Statement>) -> Observations {
         let stored = Stored::deserialize(&json[KEY]).unwrap_or_default();
         if let (Some(statement), Some(headline)) = (&mut statement, stored.headline) {
@@ -53,7 +57,6 @@ impl Observations {
             verdict: Verdict::of_results(edn),
             failures: stored.failures,
             statement,
-            breach: None,
             recovery: RecoveryObservation::deserialize(&json["recovery-check"]).unwrap_or_default(),
             is_valid_in_eddy: is_valid_in_eddy(edn),
             // Without the failures, only the verdict tells whether an interrupted run has proved an anomaly.
@@ -62,6 +65,7 @@ impl Observations {
             has_acceptable_service: stored.acceptable_service,
             remarks: stored.remarks,
             rules: stored.rules,
+            ..Observations::default()
         }
     }
 }

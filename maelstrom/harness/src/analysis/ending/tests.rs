@@ -1,5 +1,5 @@
 use super::*;
-use crate::run::check::{Rules, Verdict};
+use crate::run::check::{PassRules, Verdict};
 use crate::run::warning::{RecoveryObservation, WarningKind};
 
 fn conclusion(failure: Option<&str>, kinds: &[WarningKind], is_swarm_run: bool) -> Conclusion {
@@ -10,9 +10,9 @@ fn conclusion(failure: Option<&str>, kinds: &[WarningKind], is_swarm_run: bool) 
         verdict: failure.map_or(Verdict::Valid, |_| Verdict::Invalid),
         failures: failure.into_iter().map(str::to_owned).collect(),
         recovery: RecoveryObservation::Worked,
-        rules: Rules {
+        rules: PassRules {
             looks_only_for_bugs: is_swarm_run,
-            ..Rules::default()
+            ..PassRules::default()
         },
         ..Observations::default()
     };
@@ -68,7 +68,7 @@ fn mostly_unanswered_run_without_a_recovery_check_never_fails() {
 fn no_other_warning_outweighs_a_proof_or_a_doubt() {
     for failure in [None, Some("lost"), Some("stats")] {
         for (other, is_swarm_run) in WarningKind::all()
-            .filter(|kind| *kind != WarningKind::LostStartRace)
+            .filter(|kind| !kind.blames_harness())
             .flat_map(|kind| [(kind, true), (kind, false)])
         {
             let with = |kind| conclusion(failure, &[kind, other], is_swarm_run);

@@ -3,52 +3,63 @@
 //! Eddy reads on after a bad line, and its recovery check finds a node that has stopped. Maelstrom does neither, so its
 //! checkers report only the consequences.
 
-use super::{MaelstromRun, logs};
+use serde_json::Value as Json;
+
+use super::logs;
 use crate::analysis::ending::has_anomaly;
-use crate::analysis::evaluation::RunTrace;
+use crate::analysis::run::{Run, RunTrace};
 use crate::run::check::{Breach, Results};
-use crate::run::store::RunSummary;
+use crate::run::store::{IgnoredNode, RunDirectory, RunSummary};
 use crate::run::warning::{Warning, WarningKind};
 use crate::tools::text::list_nodes;
 
-impl MaelstromRun {
-    /// Adds the explanation to `results`, which come from this run's history. `run` must have this run's warnings.
-    pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
+/// What the record of a Maelstrom run lacks.
+pub(crate) struct Silences {
+    /// The nodes whose output Maelstrom stopped reading, earliest first.
+    pub(super) ignored_nodes: Vec<IgnoredNode>,
+    /// Whether the messages are all that the nodes wrote and read.
+    pub(super) has_all_traffic: bool,
+}
+
+impl Silences {
+    /// Explains the run whose files are in `directory`.
+    pub(crate) fn explain(&self, run: &mut Run, directory: &RunDirectory) {
         if self.has_all_traffic {
-            self.trace.explain_with_paths(run, results);
-        } else {
-            RunTrace::default().explain(run, results);
+            run.explain_again(&Json::Null);
         }
-        if results.abort_reason().is_none()
-            && let Some(breach) = self
-                .ignored_node(results)
-                .or_else(|| self.stopped_nodes(results))
-        {
-            results.put_first(breach);
-        }
-        // The journal lacks the output of an ignored or crashed node, but has every message that
-        // its clients and peers received. A breach may refer to further messages.
-        if !self.has_all_traffic || results.breach().is_some() {
-            results.find_exchange(run, self.trace.complete_messages(), &self.trace.log);
-        }
-        // The report of a crash and the warning about a stack trace quote the log already.
-        let has_trace = self
-            .warnings
-            .iter()
-            .any(|warning| warning.kind == WarningKind::StackTrace);
-        if !has_trace && results.abort_reason().is_none() {
-            results.exchange.untimed =
-                logs::newest_kinds_of_line(&self.directory, &results.exchange.nodes);
-        }
+        run.with_parts(|run, trace, results| {
+            if !self.has_all_traffic {
+                RunTrace::default().diagnose(run, results, None);
+            }
+            if results.abort_reason().is_none()
+                && let Some(breach) = self
+                    .ignored_node(run, results)
+                    .or_else(|| stopped_nodes(run.warnings, results))
+            {
+                results.put_first(breach);
+            }
+            // The journal lacks the output of an ignored or crashed node, but has every message that
+            // its clients and peers received. A breach may refer to further messages.
+            if !self.has_all_traffic || results.breach().is_some() {
+                results.find_exchange(run, trace.complete_messages(), &trace.log);
+            }
+            // The report of a crash and the warning about a stack trace quote the log already.
+            let has_trace = of_kind(run.warnings, WarningKind::StackTrace)
+                .next()
+                .is_some();
+            if !has_trace && results.abort_reason().is_none() {
+                results.exchange.untimed =
+                    logs::newest_kinds_of_line(directory, &results.exchange.nodes);
+            }
+        });
     }
 
     /// Describes the first node that Maelstrom ignored while the history lasted, and names the others.
-    fn ignored_node(&self, results: &Results) -> Option<Breach> {
-        let ignored = self.ignored_nodes.iter().filter(|node| {
-            // A lost start race is reported as the run's ending, and is not the node's fault.
-            node.warning.kind != WarningKind::LostStartRace
-                && node.since.is_none_or(|since| since < self.history.end())
-        });
+    fn ignored_node(&self, run: &RunSummary<'_>, results: &Results) -> Option<Breach> {
+        let ignored = self
+            .ignored_nodes
+            .iter()
+            .filter(|node| node.since.is_none_or(|since| since < run.history.end()));
         let mut warnings = ignored.map(|node| &node.warning);
         let first = warnings.next()?;
         let mut breach = if first.kind.is_violation() {
@@ -64,43 +75,39 @@ impl MaelstromRun {
         breach.explains_run = !has_anomaly(&results.workload_failures());
         Some(breach)
     }
+}
 
-    /// Describes the nodes that wait for each other or stopped answering, unless a fault excuses that, or the explanation
-    /// already says why.
-    fn stopped_nodes(&self, results: &Results) -> Option<Breach> {
-        let is_explained = results.breach().is_some()
-            || results
-                .diagnosis()
-                .is_some_and(|diagnosis| diagnosis.anomaly == "failed-requests");
-        let has_unanswered_request = self
-            .warnings_of_kind(WarningKind::UnansweredRequest)
-            .next()
-            .is_some();
-        if is_explained || !has_unanswered_request {
-            return None;
-        }
-        let first = self
-            .warnings_of_kind(WarningKind::Deadlock)
-            .chain(self.warnings_of_kind(WarningKind::SilentNode))
-            .next()?;
-        let mut breach = Breach::of_warning(first);
-        let others = Vec::from_iter(
-            self.warnings_of_kind(first.kind)
-                .skip(1)
-                .filter_map(|warning| warning.node.as_ref()),
-        );
-        if first.kind == WarningKind::Deadlock {
-            breach.headline.insert_str(0, "Possible deadlock: ");
-        } else if !others.is_empty() {
-            breach.headline += &format!(" {} stopped answering too.", list_nodes(others));
-        }
-        breach.explains_run = false;
-        Some(breach)
+/// Describes the nodes that wait for each other or stopped answering, unless a fault excuses that, or the explanation
+/// already says why.
+fn stopped_nodes(warnings: &[Warning], results: &Results) -> Option<Breach> {
+    let is_explained = results.breach().is_some()
+        || results
+            .diagnosis()
+            .is_some_and(|diagnosis| diagnosis.anomaly == "failed-requests");
+    let has_unanswered_request = of_kind(warnings, WarningKind::UnansweredRequest)
+        .next()
+        .is_some();
+    if is_explained || !has_unanswered_request {
+        return None;
     }
+    let first = of_kind(warnings, WarningKind::Deadlock)
+        .chain(of_kind(warnings, WarningKind::SilentNode))
+        .next()?;
+    let mut breach = Breach::of_warning(first);
+    let others = Vec::from_iter(
+        of_kind(warnings, first.kind)
+            .skip(1)
+            .filter_map(|warning| warning.node.as_ref()),
+    );
+    if first.kind == WarningKind::Deadlock {
+        breach.headline.insert_str(0, "Possible deadlock: ");
+    } else if !others.is_empty() {
+        breach.headline += &format!(" {} stopped answering too.", list_nodes(others));
+    }
+    breach.explains_run = false;
+    Some(breach)
+}
 
-    fn warnings_of_kind(&self, kind: WarningKind) -> impl Iterator<Item = &Warning> {
-        self.warnings
-            .iter()
-            .filter(move |warning| warning.kind == kind)
-    }
+fn of_kind(warnings: &[Warning], kind: WarningKind) -> impl Iterator<Item = &Warning> {
+    warnings.iter().filter(move |warning| warning.kind == kind)
 }

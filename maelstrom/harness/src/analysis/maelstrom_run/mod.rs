@@ -13,6 +13,7 @@
 //! proves an anomaly. Maelstrom writes no history if it is interrupted, so a run without results is taken to be still
 //! going if its log changed in the last minute.
 
+mod disagreement;
 mod first_cause;
 mod fressian;
 mod journal;
@@ -26,16 +27,19 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::analysis::evaluation::RunTrace;
+use crate::analysis::run::RunTrace;
 use crate::cluster::trace::{MessageTable, fault_intervals};
 use crate::edn::Value;
 use crate::history::{History, Kind};
 use crate::run::audits::audit_history;
 use crate::run::check::lookup::value_at;
-use crate::run::store::{IgnoredNode, NET_JOURNAL, RunDirectory, RunState};
+use crate::run::store::{NET_JOURNAL, RunDirectory, RunState};
 use crate::run::warning::Warning;
 use crate::run::workload::{AnyWorkload, DataModel, Settings, Workload, Workloads};
 
+pub use disagreement::Disagreement;
+pub(crate) use disagreement::adopt_maelstrom_verdict;
+use first_cause::Silences;
 use journal::Journal;
 use links::Links;
 use replay::Replay;
@@ -56,11 +60,7 @@ pub struct MaelstromRun {
     pub message_log: Option<String>,
     /// The files that are damaged or incomplete, each in a line.
     pub problems: Vec<String>,
-    directory: RunDirectory,
-    /// The nodes whose output Maelstrom stopped reading, earliest first.
-    ignored_nodes: Vec<IgnoredNode>,
-    /// Whether the messages are all that the nodes wrote and read.
-    has_all_traffic: bool,
+    pub(crate) silences: Silences,
 }
 
 impl MaelstromRun {
@@ -121,12 +121,13 @@ impl MaelstromRun {
         MaelstromRun {
             history,
             warnings: warnings.concat(),
-            has_all_traffic: has_all_output && message_log.is_some(),
+            silences: Silences {
+                ignored_nodes,
+                has_all_traffic: has_all_output && message_log.is_some(),
+            },
             trace,
             message_log,
             problems,
-            directory: RunDirectory::open(directory.path()),
-            ignored_nodes,
         }
     }
 }

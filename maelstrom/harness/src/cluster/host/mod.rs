@@ -8,6 +8,8 @@
 
 mod build_tool;
 mod crash_point;
+#[cfg(unix)]
+mod data_directories;
 mod file_name;
 mod hang;
 mod message_limit;
@@ -20,6 +22,7 @@ mod scratch;
 mod simulated;
 mod timer_scale;
 
+use std::io;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -28,6 +31,8 @@ use anyhow::Result;
 use crate::tools::stacks::{Dump, Exception};
 pub use build_tool::BuildTool;
 pub use crash_point::CrashPoint;
+#[cfg(unix)]
+pub use data_directories::DataDirectories;
 pub use file_name::file_names;
 pub use hang::Hang;
 pub use message_limit::TooManyMessages;
@@ -91,6 +96,22 @@ impl std::fmt::Display for Interrupted {
 }
 
 impl std::error::Error for Interrupted {}
+
+/// Returns whether an error means that the machine has run out of files, space, memory or processes.
+pub(crate) fn lacks_resources(error: &anyhow::Error) -> bool {
+    use io::ErrorKind::{OutOfMemory, QuotaExceeded, StorageFull, WouldBlock};
+    /// `ENFILE` and `EMFILE`, which have these numbers on Linux and macOS, and no stable `ErrorKind`.
+    const OUT_OF_FILES: [Option<i32>; 2] = [Some(23), Some(24)];
+    let mut causes = error
+        .chain()
+        .filter_map(|cause| cause.downcast_ref::<io::Error>());
+    causes.any(|cause| {
+        matches!(
+            cause.kind(),
+            OutOfMemory | QuotaExceeded | StorageFull | WouldBlock
+        ) || OUT_OF_FILES.contains(&cause.raw_os_error())
+    })
+}
 
 /// The recent output of a running node. If the node fails to reply, the error message quotes this output.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -196,6 +217,11 @@ pub trait Host {
     /// Returns whether an error of this host means that it cannot run the nodes, rather than that they failed.
     fn is_own_limit(&self, _error: &anyhow::Error) -> bool {
         false
+    }
+
+    /// If the nodes have tried to use a disk of the host's that is now full, says so in a sentence.
+    fn full_disk(&self) -> Option<String> {
+        None
     }
 
     /// Returns the build tool that shares its stdout with the nodes, if any.

@@ -104,7 +104,7 @@ pub struct Journal {
 }
 
 impl Journal {
-    pub(super) fn new(recording: Recording) -> Journal {
+    pub(crate) fn new(recording: Recording) -> Journal {
         Journal {
             clients: Counts::default(),
             servers: Counts::default(),

@@ -1,6 +1,7 @@
 //! Re-exports the [checkers](eddy_checkers::check), and adds the analysis of a whole run. That analysis depends on the
 //! run's workload and settings.
 
+mod abort;
 mod breach;
 pub mod evidence;
 pub(crate) mod exchange;
@@ -24,12 +25,14 @@ mod timeouts;
 mod tests;
 
 #[doc(hidden)]
+pub use abort::AbortCause;
+#[doc(hidden)]
 pub use breach::Breach;
 pub use eddy_checkers::check::*;
 #[doc(hidden)]
 pub use exchange::Exchange;
 pub use results::{Results, check};
 #[doc(hidden)]
-pub use rules::Rules;
+pub use rules::PassRules;
 #[doc(hidden)]
 pub use timeouts::Timeouts;

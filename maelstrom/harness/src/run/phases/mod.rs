@@ -77,6 +77,17 @@ pub fn run_with_progress(
 
 /// The async version of [`run`]. The future is pending while the host's [`poll_wait`](Host::poll_wait) is pending.
 pub(crate) async fn run_async(
+    plan: Plan,
+    host: &mut dyn Host,
+    observer: &mut dyn Observer,
+    on_progress: &mut dyn FnMut(Progress<'_>),
+) -> Outcome {
+    let mut outcome = run_phases(plan, host, observer, on_progress).await;
+    outcome.finish(host);
+    outcome
+}
+
+async fn run_phases(
     mut plan: Plan,
     host: &mut dyn Host,
     observer: &mut dyn Observer,

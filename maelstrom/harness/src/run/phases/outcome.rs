@@ -4,13 +4,15 @@ use std::cell::RefCell;
 use std::mem::take;
 use std::time::Duration;
 
-use super::{Plan, Recovery, SharedState};
+use super::{Plan, Recovery, SharedState, Storm};
+use crate::cluster::host::{Hang, Host, Interrupted, TooManyMessages, lacks_resources};
 use crate::cluster::nemesis::Moves;
-use crate::cluster::net::{FaultCounts, Journal};
+use crate::cluster::net::{FaultCounts, Journal, Recording};
 use crate::cluster::trace::{FaultEntry, Log, NodeState, RecoveryRecord};
 use crate::edn::Value;
 use crate::history::History;
 use crate::run::audits::Audits;
+use crate::run::check::{AbortCause, Breach};
 use crate::run::runner::Runner;
 use crate::run::store::{MESSAGES_FILE, STATES_FILE};
 use crate::run::warning::{RecoveryObservation, RecoveryStatus, Warning, WarningKind};
@@ -48,8 +50,16 @@ pub struct Outcome {
     pub warnings: Vec<Warning>,
     /// The time at which the run ended, measured from the start of the history.
     pub ended_at: Duration,
-    /// The reason why the run aborted, if it did. The history of an aborted run is incomplete.
+    /// The host's time at the end of the last phase.
+    pub elapsed: Duration,
+    /// The reason why the run ended early, if it did. Its history is then incomplete.
     pub failure: Option<anyhow::Error>,
+    /// What caused `failure`. It is `None` if the user has interrupted the run.
+    pub abort_cause: Option<AbortCause>,
+    /// The `:net` section of `results.edn`, if the messages were counted.
+    pub(crate) net_stats: Option<Value>,
+    /// What the recovery check saw.
+    pub recovery_observation: RecoveryObservation,
     /// How well the cluster recovered from its faults. An `Err` means that recovery was not checked, and explains why.
     pub recovery: Result<Recovery, String>,
     /// The phases, faults and messages that followed the history.
@@ -59,6 +69,33 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Creates the outcome of a run of which only the history and the warnings are known.
+    pub fn of_history(history: History, warnings: Vec<Warning>) -> Outcome {
+        Outcome {
+            journal: Journal::new(Recording::First(0)),
+            states: Vec::new(),
+            log: Log::default(),
+            fault_counts: FaultCounts::default(),
+            kills: 0,
+            pauses: 0,
+            decisions: DecisionCounts::default(),
+            moves: Moves::default(),
+            ended_at: history.end(),
+            elapsed: Duration::ZERO,
+            failure: None,
+            abort_cause: None,
+            net_stats: None,
+            recovery_observation: RecoveryObservation::Skipped,
+            recovery: Err(
+                "the run aborted, followed commands, or did not ask for the check".to_owned(),
+            ),
+            recovery_record: RecoveryRecord::default(),
+            message_count: 0,
+            history,
+            warnings,
+        }
+    }
+
     /// Ends the history: adds the final warnings, and moves all recorded data out of the runner.
     pub(super) fn take(
         runner: &mut Runner<'_>,
@@ -105,8 +142,10 @@ impl Outcome {
             faults: plan.nemesis.start_count(),
             messages: faults.borrow().affected_count(),
         };
+        let history = take(&mut runner.history);
+        let warnings = take(&mut runner.warnings).into_list(nodes);
         Outcome {
-            history: take(&mut runner.history),
+            net_stats: Some(journal.to_edn(history.pairs().count())),
             journal,
             states: take(&mut runner.stderr.states),
             log: take(&mut runner.stderr.log),
@@ -115,14 +154,13 @@ impl Outcome {
             pauses: runner.nodes.pauses,
             decisions,
             moves: take(&mut plan.moves),
-            warnings: take(&mut runner.warnings).into_list(nodes),
             ended_at,
+            abort_cause: failure
+                .as_ref()
+                .and_then(|failure| abort_cause(failure, runner.host)),
             failure,
-            recovery: Err(
-                "the run aborted, followed commands, or did not ask for the check".to_owned(),
-            ),
-            recovery_record: RecoveryRecord::default(),
             message_count: runner.net.next_id(),
+            ..Outcome::of_history(history, warnings)
         }
     }
 
@@ -192,8 +230,17 @@ impl Outcome {
         }
     }
 
-    /// Returns what the recovery check saw.
-    pub(crate) fn recovery_observation(&self) -> RecoveryObservation {
+    /// Completes the outcome after the last phase.
+    pub(super) fn finish(&mut self, host: &dyn Host) {
+        self.elapsed = host.now();
+        self.recovery_observation = self.observe_recovery();
+        if let Some(text) = host.full_disk() {
+            self.warnings
+                .push(Warning::of_cluster(WarningKind::FullDisk, 1, text));
+        }
+    }
+
+    fn observe_recovery(&self) -> RecoveryObservation {
         let early_end = |warning: &Warning| match warning.kind {
             WarningKind::AbortedCheck | WarningKind::Storm | WarningKind::UnusableReplies => {
                 Some(RecoveryObservation::Failed)
@@ -220,11 +267,6 @@ impl Outcome {
         self.history.pairs().count()
     }
 
-    /// Returns the network statistics, which form the `:net` section of `results.edn`.
-    pub(crate) fn net_stats(&self) -> Value {
-        self.journal.to_edn(self.operations())
-    }
-
     /// Returns the number of protocol violations by nodes.
     pub(crate) fn protocol_violations(&self) -> usize {
         let violations = self
@@ -233,6 +275,27 @@ impl Outcome {
             .filter(|warning| warning.kind.is_violation());
         violations.map(|warning| warning.count as usize).sum()
     }
+}
+
+/// Returns what has caused the error that ended a run on `host`, or `None` if the user has interrupted the run.
+fn abort_cause(error: &anyhow::Error, host: &dyn Host) -> Option<AbortCause> {
+    let breach = error.downcast_ref::<Breach>();
+    let cause = if error.is::<Interrupted>() {
+        return None;
+    } else if host.is_own_limit(error) {
+        AbortCause::Simulator
+    } else if lacks_resources(error) {
+        AbortCause::Harness
+    } else if breach.is_some_and(|breach| breach.kind == WarningKind::BuildToolOutput) {
+        AbortCause::BuildTool
+    } else if error.is::<Hang>() {
+        AbortCause::Hang
+    } else if error.is::<Storm>() || error.is::<TooManyMessages>() {
+        AbortCause::Flood
+    } else {
+        AbortCause::Node
+    };
+    Some(cause)
 }
 
 /// Adds a warning if the message log or the state log was full and had to omit entries. The warning's count is the number of omitted

@@ -10,6 +10,7 @@ use crate::cluster::nemesis::{Moves, Nemesis};
 use crate::cluster::net::{Faults, InFlight, Latency, MessageLog, Net, Recording};
 use crate::cluster::service::ServiceOptions;
 use crate::cluster::steering::Steering;
+use crate::run::check::PassRules;
 use crate::run::runner::Config;
 use crate::run::workload::{AnyWorkload, Settings};
 use crate::tools::decisions::Kept;
@@ -85,6 +86,8 @@ pub struct Plan {
     pub outages: Vec<Outage>,
     /// Whether a cluster is stuck if a connected majority does not serve. Otherwise that is only a warning.
     pub requires_failover: bool,
+    /// The rules by which the run passes or fails, apart from its verdict.
+    pub rules: PassRules,
 }
 
 impl Plan {
@@ -119,6 +122,7 @@ impl Plan {
             storms: StormPolicy::Ignore,
             outages: Vec::new(),
             requires_failover: false,
+            rules: PassRules::default(),
         }
     }
 

@@ -42,11 +42,11 @@ use jiff::ZonedDateTime;
 
 use crate::cluster::trace::{LogLine, RecoveryRecord, StateReport};
 use crate::history::{History, Operation};
-use crate::run::check::Results;
 
 pub use failed_checkers::failed_checkers;
 pub use links::is_copied_link;
-pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
+pub(crate) use pages::RunSummary;
+pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STATES_FILE};
 pub use record::RunRecord;
 pub use stacks::{STACKS_DIRECTORY, STACKS_FILE};
 pub use stream::LineStream;
@@ -86,7 +86,8 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 /// | `history.jsonl` | the operations as JSON, unless `history.edn` exceeds 20 MB | after the run |
 /// | `stacks.json`, `stacks/` | where the nodes waited, and their whole dumps | after a run that failed |
 /// | `failure.txt` | the reason why the run aborted | after a run that aborted |
-/// | `results.edn`, `results.json` | the verdict and the results of every checker | after the analysis |
+/// | `results.edn` | the verdict and the results of every checker | after the analysis, unless the run aborted |
+/// | `results.json` | the same, with the warnings and the explanation | after the analysis |
 #[derive(Debug)]
 pub struct RunDirectory {
     path: PathBuf,
@@ -278,25 +279,6 @@ impl RunDirectory {
     /// Returns whether `history.jsonl` is omitted to save space. That is the case if `history.edn` exceeds 20 MB.
     pub fn omits_json_history(&self) -> bool {
         fs::metadata(self.file("history.edn")).is_ok_and(|file| file.len() > JSON_HISTORY_MAX_BYTES)
-    }
-
-    /// Records the reason why a run aborted.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the file cannot be written.
-    pub fn write_failure(&self, reason: &str) -> Result<()> {
-        self.write(FAILURE_FILE, &format!("{reason}\n"))
-    }
-
-    /// Writes `results` to `results.edn` in Maelstrom's format. Also writes `results.json` from the argument `json`,
-    /// which holds the same results plus data that only Eddy reports. Returns a warning for each file that could not be
-    /// written.
-    pub fn write_results(&self, results: &Results, json: &serde_json::Value) -> Vec<String> {
-        warnings_for_failed_writes([
-            self.write("results.edn", &format!("{results:#}\n")),
-            self.write("results.json", &format!("{json:#}\n")),
-        ])
     }
 
     /// Stores the phases after the history, if the run had any.

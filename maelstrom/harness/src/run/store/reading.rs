@@ -6,14 +6,16 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
+use serde::Deserialize;
 
 use super::{
-    EDDY_LOG_FILE, FAILURE_FILE, INTERRUPTED_REASON, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE,
-    RunDirectory, RunRecord, RunState, STATES_FILE, files, upstream,
+    EDDY_LOG_FILE, FAILURE_FILE, INTERRUPTED_REASON, LOGS_FILE, MAELSTROM_LOG_FILE,
+    MaelstromFailure, RECORD_FILE, RunDirectory, RunRecord, RunState, STATES_FILE, files, upstream,
 };
 use crate::cluster::trace::{Log, LogLine, RecoveryRecord, StateLog};
 use crate::edn::{self, Value};
 use crate::history::{self, History};
+use crate::run::check::AbortCause;
 use crate::run::check::lookup::value_at;
 use crate::run::warning::{RecoveryObservation, Warning, WarningKind};
 use crate::tools::json_error;
@@ -180,6 +182,25 @@ impl RunDirectory {
         serde_json::from_value(observation.unwrap_or_default()).unwrap_or_default()
     }
 
+    /// Returns why the run aborted, if it did, or if Maelstrom could not check it. Releases up to 0.3.0 stored no cause,
+    /// so their runs count as aborted by a node.
+    pub fn abort(&self) -> Option<(AbortCause, String)> {
+        if let Some(MaelstromFailure::Harness(reason)) = self.maelstrom_failure()
+            && !self.was_maelstrom_interrupted()
+        {
+            return Some((AbortCause::Harness, reason));
+        }
+        let RunState::Aborted(reason) = self.state() else {
+            return None;
+        };
+        if reason == INTERRUPTED_REASON {
+            return Some((AbortCause::Harness, reason));
+        }
+        let results = self.results_json().unwrap_or_default();
+        let cause = AbortCause::deserialize(&results["observations"]["abort"]);
+        Some((cause.unwrap_or(AbortCause::Node), reason))
+    }
+
     /// Returns whether the run has a history file, even an empty one.
     pub fn has_history(&self) -> bool {
         HISTORY_FILES.iter().any(|name| self.file(name).is_file())
@@ -188,11 +209,13 @@ impl RunDirectory {
     /// Returns the status of the run, such as running or finished.
     pub fn state(&self) -> RunState {
         let exists = |name: &str| self.file(name).is_file();
+        if !exists("results.edn")
+            && let Ok(reason) = self.read(FAILURE_FILE)
+        {
+            return RunState::Aborted(reason.trim_end().to_owned());
+        }
         if exists("results.json") || exists("results.edn") {
             return RunState::Finished;
-        }
-        if let Ok(reason) = self.read(FAILURE_FILE) {
-            return RunState::Aborted(reason.trim_end().to_owned());
         }
         // Ctrl-C reaches the nodes too, so Maelstrom may report that they crashed.
         if self.was_maelstrom_interrupted() {
@@ -226,8 +249,8 @@ impl RunDirectory {
             return matches!(self.state(), RunState::Aborted(reason) if reason != INTERRUPTED_REASON);
         }
         match (self.results_json(), self.state()) {
+            (_, RunState::Running | RunState::Aborted(_)) => true,
             (Some(results), _) => results["interrupted"] == true,
-            (None, RunState::Running | RunState::Aborted(_)) => true,
             (None, RunState::Finished | RunState::Died) => match self.results_edn() {
                 Some(results) => results.get("interrupted") == Some(&Value::Bool(true)),
                 None => !self.history_line_counts_match(),

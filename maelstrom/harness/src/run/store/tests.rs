@@ -1,6 +1,7 @@
 //! Tests of the *store*, which keeps the output files of each run in a separate directory. One of these files is the
 //! run's *record*, which holds its settings and its seed.
 
+use std::assert_matches;
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,7 +9,6 @@ use serde_json::json;
 
 use super::*;
 use crate::run::check::{self, Availability};
-use crate::run::warning::{Warning, WarningKind};
 use crate::run::workload::{Echo, Kafka, Settings, TxnRwRegister};
 use crate::tools::seed::Seed;
 use eddy_checkers::notation::history;
@@ -101,10 +101,11 @@ fn run_state_is_derived_from_the_lock_and_the_stored_files() {
 
     let history = history(ECHO_HISTORY);
     let results = check::check(&history, &Echo, &Settings::with_unknown_nodes(&Echo), None);
-    assert_eq!(
-        second_handle.write_results(&results, &results.to_json()),
-        NO_WARNINGS
-    );
+    second_handle
+        .write_results_json(&results.to_json())
+        .unwrap();
+    assert_matches!(second_handle.state(), RunState::Aborted(_));
+    second_handle.write_results_edn(&results).unwrap();
     assert_eq!(second_handle.state(), RunState::Finished);
 }
 
@@ -219,38 +220,6 @@ fn error_messages_mention_the_missing_or_invalid_file() {
         error.contains("test.json") && error.contains("missing field"),
         "{error}"
     );
-}
-
-#[test]
-fn results_json_includes_run_details() {
-    let history = history(&ECHO_HISTORY.replace("{:echo 1}", "{:echo 9}"));
-    let mut results = check::check(&history, &Echo, &Settings::with_unknown_nodes(&Echo), None);
-    results.interrupt(Duration::from_secs(2));
-    let warnings = [Warning {
-        kind: WarningKind::LateReply,
-        node: Some("n0".to_owned()),
-        count: 3,
-        first: "late".to_owned(),
-    }];
-    let record = echo_record();
-    let summary = RunSummary {
-        warnings: &warnings,
-        ..RunSummary::of(&Echo, &record, &history)
-    };
-    let json = summary.results_json(&results, Some(&record), Some(Path::new("store/index.html")));
-    assert_eq!(json["verdict"], "invalid");
-    assert_eq!(json["interrupted"], true);
-    assert_eq!(json["valid?"], false);
-    let text = json["explanation"]["text"].as_str().unwrap();
-    assert!(text.contains("workload: "), "{text}");
-    assert_eq!(json["seed"], 7);
-    assert_eq!(json["options"]["nodes"], json!(["n0"]));
-    assert_eq!(json["figures"]["ok-fraction"], 0.5);
-    assert_eq!(json["latencies"]["all"]["median"], 10.0);
-    assert_eq!(json["latencies"]["by-f"]["echo"]["max"], 10.0);
-    let warning = json!({ "kind": "late-reply", "node": "n0", "count": 3, "first": "late" });
-    assert_eq!(json["warnings"], json!([warning]));
-    assert_eq!(json["page"], "store/index.html");
 }
 
 /// The start of a Maelstrom log. In a real log, many options have values that the store cannot parse. This excerpt

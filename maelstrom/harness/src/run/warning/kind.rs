@@ -274,6 +274,11 @@ warning_kinds! {
     LargeOffsets => Note("large-offsets", "run with very large offsets", "runs with very large offsets"),
     /// Transactions that overwrote each other's writes in a cycle (G0), as the final values of their registers prove.
     DirtyWrite => Proof("dirty-write", "run with dirty writes", "runs with dirty writes"),
+    /// The disk of the nodes' data directories was full, so the run says nothing about the nodes.
+    FullDisk => Note("full-disk", "full disk", "full disks"),
+    /// A node that Maelstrom ignored for answering a request which Maelstrom had kept during a kill or a pause, until
+    /// after its client had closed.
+    MutedNode => Note("muted-node", "node that Maelstrom muted", "nodes that Maelstrom muted"),
 }
 
 impl WarningKind {
@@ -315,6 +320,15 @@ impl WarningKind {
     /// is not solved, even if the run's verdict is valid.
     pub fn proves_bug(self) -> bool {
         self.weight() == Weight::Proof
+    }
+
+    /// Returns whether a warning of this kind reports a failure of the harness. Whatever else went wrong in the run may
+    /// follow from it.
+    pub(crate) fn blames_harness(self) -> bool {
+        matches!(
+            self,
+            WarningKind::LostStartRace | WarningKind::FullDisk | WarningKind::MutedNode
+        )
     }
 
     /// Returns whether a warning of this kind means that the recovery check saw the cluster neither work nor fail.

@@ -3,7 +3,6 @@
 use super::closure::Replay;
 use super::{Reduction, Run, closure};
 use crate::analysis::explanation::{Explanation, Replayer};
-use crate::run::store::RunSummary;
 
 /// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
 /// lines list the run's faults and its first few operations. If the run was aborted, they list the last few.
@@ -35,18 +34,12 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     // Record the nodes' states, so that a report can show them.
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;
-    let trace = run.trace();
-    let record = run.metadata(None);
-    let summary = RunSummary {
-        warnings: &run.outcome.warnings,
-        ..RunSummary::of(&*run.workload, &record, &run.outcome.history)
-    };
     if run.failure().is_some() {
         run.results.diagnosis = Some(explanation_of(&run));
-        let log = trace.log_without_startup();
-        run.results
-            .find_exchange(&summary, trace.messages.as_ref(), &log);
-        run.results.is_explained = true;
+        run.with_parts(|run, trace, results| {
+            results.find_exchange(run, trace.messages.as_ref(), &trace.log_without_startup());
+            results.is_explained = true;
+        });
         return Some(run);
     }
     // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
@@ -57,7 +50,7 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
         };
         replay(&modified_reduction).ok()?.into_checked_history()
     };
-    trace.test_causes(&summary, &mut run.results, Replayer::Whole(&intervene));
+    run.diagnose(Some(Replayer::Whole(&intervene)));
     // A protocol error takes the place of a diagnosis, but the caller has asked about the anomaly itself.
     if run.results.is_explained_by_breach() && run.results.has_workload_anomaly() {
         run.results.diagnosis = Some(explanation_of(&run));

@@ -68,6 +68,8 @@ use std::time::Duration;
 use anyhow::Result;
 use glomers::{Context, IntoNode};
 
+#[doc(inline)]
+pub use crate::analysis::run::Run;
 pub use crate::run::phases::{Failover, Outage, Recovery};
 pub use crate::run::warning::{RecoveryStatus, Warning, WarningKind};
 pub use control::NetworkControl;
@@ -76,7 +78,6 @@ pub use explain::explain;
 pub use explain::story;
 pub use fault_kind::FaultKind;
 pub use load::Load;
-pub use run::Run;
 pub use seeds::{for_each_seed, for_seeds};
 pub use shrink::shrink;
 pub use swarm::{ADVERSARY_LATENCY_MAX, Configuration, Swarm};
@@ -94,6 +95,7 @@ pub use {
     shrink::{Shrunk, shrink_budget, shrink_replays, shrink_with_reference},
 };
 
+use crate::analysis::run::PendingRun;
 use crate::cluster::host::{Host, NodeFactory, SimulatedHost};
 use crate::cluster::nemesis::{Nemesis, Schedule};
 use crate::cluster::net::{Faults, InFlight, Latency, Recording};
@@ -442,10 +444,12 @@ impl<L> Builder<L> {
         let is_trial = closure::is_replaying_to_shrink() && self.recording != Recording::All;
         let (plan, check_outcome) = self.into_plan(load);
         let outcome = phases::run(plan, host, &mut NoopObserver);
-        let virtual_time = host.now();
         host.suspend();
-        let run = check_outcome(outcome, virtual_time);
-        if is_trial { run } else { run.with_stacks(host) }
+        let mut run = check_outcome(outcome);
+        if !is_trial {
+            run.ask_for_stacks(host);
+        }
+        run
     }
 
     /// Simulates the run exactly as configured, and checks it. By contrast, [`Simulation::run`] lets shrinking or an
@@ -463,10 +467,9 @@ impl<L> Builder<L> {
             let faults = self.faults.clone();
             host.spawn(script(NetworkControl { faults }));
         }
-        Run {
-            has_fault_scripts,
-            ..self.run_on(&mut host, load)
-        }
+        let mut run = self.run_on(&mut host, load);
+        run.has_fault_scripts = has_fault_scripts;
+        run
     }
 
     /// Executes the run with `count` nodes on an asynchronous host (see [`Host::poll_wait`]), and checks it.
@@ -474,12 +477,11 @@ impl<L> Builder<L> {
     pub async fn run_on_async_host<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
         let (plan, check_outcome) = self.node_count(count).into_plan(load);
         let outcome = phases::run_async(plan, host, &mut NoopObserver, &mut |_| {}).await;
-        check_outcome(outcome, host.now())
+        check_outcome(outcome)
     }
 
-    /// Returns the plan for the runner, and a function to call afterward. That function takes the run's outcome and the
-    /// elapsed virtual time, and returns the checked run.
-    fn into_plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome, Duration) -> Run) {
+    /// Returns the plan for the runner, and the function that checks its outcome.
+    fn into_plan(mut self, mut load: Load) -> (Plan, impl FnOnce(Outcome) -> Run) {
         let client_script = self
             .client_script
             .take()
@@ -518,9 +520,12 @@ impl<L> Builder<L> {
         };
         // Skip the operations and faults that the reduction omits.
         self.reduction.filter(&mut plan);
-        let check = Run::prepare(&mut plan, description, self.recording == Recording::All);
-        let check_outcome = move |outcome: Outcome, virtual_time| {
-            let run = check(outcome, virtual_time);
+        let mut pending = PendingRun::new(&plan, description);
+        if self.recording == Recording::All {
+            pending = pending.in_memory(&mut plan);
+        }
+        let check_outcome = move |outcome| {
+            let run = pending.check(outcome);
             tally::record_run_end(&run);
             run
         };

@@ -1,48 +1,22 @@
-//! A finished simulated run, with its assertions and metrics.
+//! The assertions and metrics that a test in Rust uses on a [`Run`].
 
-use std::cell::Ref;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::analysis::ending::{Conclusion, Ending, Observations};
-use crate::analysis::evaluation::{self, DrawPages, RunTrace, RunWriter, needs_explanation};
-use crate::cluster::host::{Host, Interrupted};
-use crate::cluster::net::{FaultCounts, Journal, MemoryLog, MessageLog};
-use crate::cluster::trace::{MessageTable, NodeState, StateLog};
+use crate::analysis::run::{PendingRun, Run};
+use crate::cluster::host::Host;
+use crate::cluster::net::{FaultCounts, Journal};
+use crate::cluster::trace::NodeState;
 use crate::history::{History, Kind};
 use crate::run::check::log::ErrorType;
 use crate::run::check::set_full::SetAnalysis;
 use crate::run::check::{Analysis, Availability, Results, Verdict};
 use crate::run::observer::NoopObserver;
-use crate::run::phases::{self, Outcome, Plan, Recovery};
-use crate::run::store::{RunDirectory, RunRecord, RunSummary};
+use crate::run::phases::{self, Plan, Recovery};
 use crate::run::warning::{Warning, WarningKind, Weight};
-use crate::run::workload::{AnyWorkload, Decoder, Settings};
 use crate::tools::panics;
-use crate::tools::seed::Seed;
-use crate::tools::stacks::Stacks;
-
-/// A simulated run that has finished and has been checked.
-pub struct Run {
-    pub(super) seed: Seed,
-    pub(super) description: String,
-    pub(super) settings: Settings,
-    pub(super) workload: AnyWorkload,
-    /// What happened during the run, including the history and the message counts.
-    pub(super) outcome: Outcome,
-    /// What the checkers concluded from the outcome.
-    pub(super) results: Results,
-    pub(super) virtual_time: Duration,
-    /// The message log, if all messages were recorded.
-    pub(super) messages: Option<MemoryLog>,
-    /// Whether the clients executed fixed lists of operations instead of generated ones.
-    pub(super) has_scripted_clients: bool,
-    /// Whether fault scripts (async functions that the test supplied) controlled the network.
-    pub(super) has_fault_scripts: bool,
-    /// Where the nodes waited at the end, if the run failed.
-    pub(super) stacks: Stacks,
-}
 
 /// Returns the first index at which two lists differ, and their items at that index.
 fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&T>; 2])> {
@@ -52,128 +26,19 @@ fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&
 }
 
 impl Run {
-    /// Prepares `plan` for a run. If `records_messages` is set, the run keeps all messages and the nodes' log lines in
-    /// memory.
-    ///
-    /// Returns a function that the caller invokes after the run. That function takes the outcome and the elapsed
-    /// virtual time, checks the outcome, and builds the `Run`.
-    pub(super) fn prepare(
-        plan: &mut Plan,
-        description: String,
-        records_messages: bool,
-    ) -> impl FnOnce(Outcome, Duration) -> Run + use<> {
-        let messages = records_messages.then(MemoryLog::default);
-        if let Some(log) = &messages {
-            plan.message_log = Some(MessageLog::new(log.clone()));
-            plan.keeps_log = true;
-        }
-        let workload = plan.workload.clone();
-        let settings = plan.settings.clone();
-        let seed = plan.seed;
-        let has_scripted_clients = plan.generator.is_some();
-        move |outcome, virtual_time| Run {
-            results: evaluation::check(&outcome, &*workload, &settings),
-            seed,
-            description,
-            settings,
-            workload,
-            outcome,
-            virtual_time,
-            messages,
-            has_scripted_clients,
-            has_fault_scripts: false,
-            stacks: Stacks::default(),
-        }
-    }
-
     /// Executes a plan and checks the outcome. `host` is the environment that runs the nodes. All messages are kept in
     /// memory.
     #[doc(hidden)]
-    pub fn perform(plan: Plan, host: impl Host, description: String) -> Run {
-        Run::perform_with(plan, host, description, |plan, host| {
-            phases::run(plan, host, &mut NoopObserver)
-        })
-    }
-
-    /// Like [`Run::perform`], with `execute` in place of [`phases::run`].
-    #[doc(hidden)]
-    pub fn perform_with(
-        mut plan: Plan,
-        mut host: impl Host,
-        description: String,
-        execute: impl FnOnce(Plan, &mut dyn Host) -> Outcome,
-    ) -> Run {
-        let check_outcome = Run::prepare(&mut plan, description, true);
-        let outcome = execute(plan, &mut host);
-        let virtual_time = host.now();
-        host.suspend();
-        let run = check_outcome(outcome, virtual_time);
-        // A simulated run is replayed for its report, so a search need not pay for its stacks.
-        if host.is_real_time() {
-            run.with_stacks(&mut host)
-        } else {
-            run
-        }
-    }
-
-    /// If the run failed, asks the nodes on `host` where they wait.
-    pub(super) fn with_stacks(self, host: &mut dyn Host) -> Run {
-        let outcome = &self.outcome;
-        let nodes = &self.settings.nodes;
-        let stacks = outcome.ask_for_stacks(host, nodes, Some(&self.results));
-        Run { stacks, ..self }
-    }
-
-    /// Returns where the nodes waited at the end of a failed run.
-    #[doc(hidden)]
-    pub fn stacks(&self) -> &Stacks {
-        &self.stacks
+    pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
+        let pending = PendingRun::new(&plan, description).in_memory(&mut plan);
+        pending.check(phases::run(plan, &mut host, &mut NoopObserver))
     }
 
     /// Fails the test. The message has the seed, the problem, and where the nodes wait.
     fn fail(&self, problem: String) -> ! {
-        let headline = format!("seed {}: {}", self.seed, self.description);
-        let lines = [vec![headline, problem], self.stacks.lines()].concat();
+        let headline = format!("seed {}: {}", self.start.seed, self.description());
+        let lines = [vec![headline, problem], self.stacks().lines()].concat();
         panic!("{}", lines.join("\n"));
-    }
-
-    /// If the user interrupted a run that had already shown a bug, returns it as a run that failed and did not abort.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn keep_proven_bug(mut self) -> Run {
-        if self
-            .failure()
-            .is_some_and(|failure| failure.is::<Interrupted>())
-        {
-            self.results.interrupt(self.outcome.ended_at);
-            if Ending::of(&self.results, self.warnings()).holds_for_partial_history() {
-                self.outcome.failure = None;
-            }
-        }
-        self
-    }
-
-    /// If a fatal error aborted the run, returns that error. Otherwise returns the run unchanged. `is_fatal` decides
-    /// which errors are fatal.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the run aborted and `is_fatal` returns `true`.
-    #[doc(hidden)]
-    pub fn error_if_fatal(
-        mut self,
-        is_fatal: impl FnOnce(&anyhow::Error) -> bool,
-    ) -> anyhow::Result<Run> {
-        match self.outcome.failure.take_if(|failure| is_fatal(failure)) {
-            Some(failure) => Err(failure),
-            None => Ok(self),
-        }
-    }
-
-    /// Returns the content of `messages.jsonl`, if all messages were recorded.
-    #[doc(hidden)]
-    pub fn message_log(&self) -> Option<Ref<'_, Vec<u8>>> {
-        self.messages.as_ref().map(|MemoryLog(log)| log.borrow())
     }
 
     /// Asserts that the run passes as a run of `eddy test 3c` does, apart from the challenge's limits. The run must be
@@ -192,26 +57,12 @@ impl Run {
         ));
     }
 
-    /// Returns how the run ended.
-    #[doc(hidden)]
-    pub fn ending(&self) -> Ending {
-        if let Some(failure) = self.failure() {
-            return Ending::of_aborted_run(failure, self.warnings());
-        }
-        Ending::of(&self.results, self.warnings())
-    }
-
     /// Returns how the run ended, by the rules for a run of a swarm.
     #[doc(hidden)]
     pub fn ending_in_swarm(&self) -> Ending {
-        match self.failure() {
-            Some(_) => self.ending(),
-            None => {
-                let mut observations = Observations::of(&self.results);
-                observations.rules.looks_only_for_bugs = true;
-                observations.ending(self.warnings())
-            }
-        }
+        let mut observations = Observations::of(&self.results);
+        observations.rules.looks_only_for_bugs = true;
+        observations.ending(self.warnings())
     }
 
     /// Asserts that no node crashed, even after the history, and that all checkers accept the run. The panic message
@@ -232,7 +83,7 @@ impl Run {
         self.assert_not_aborted();
         let analysis = self.results.workload();
         let ok_operations = self.history().iter().filter(|op| op.kind == Kind::Ok);
-        let may_be_unknown = self.has_scripted_clients || ok_operations.take(2).count() < 2;
+        let may_be_unknown = self.start.has_scripted_clients || ok_operations.take(2).count() < 2;
         if analysis.verdict() == Verdict::Unknown && may_be_unknown {
             return;
         }
@@ -264,7 +115,7 @@ impl Run {
     /// Asserts that both runs have the same operations and the same recorded messages. The panic message shows the
     /// first difference.
     pub fn assert_same(&self, other: &Run) {
-        let seed = self.seed;
+        let seed = self.start.seed;
         let events = [self, other].map(|run| run.journal().events());
         if let Some((index, [left, right])) = first_difference(events) {
             panic!("seed {seed}: event {index} differs: {left:?} and {right:?}");
@@ -273,7 +124,7 @@ impl Run {
         if let Some((index, [left, right])) = first_difference([&operations[0], &operations[1]]) {
             panic!("seed {seed}: operation {index} differs: {left:?} and {right:?}");
         }
-        assert_eq!(self.virtual_time, other.virtual_time, "seed {seed}");
+        assert_eq!(self.virtual_time(), other.virtual_time(), "seed {seed}");
     }
 
     /// Returns the verdict. An aborted run is invalid.
@@ -284,27 +135,10 @@ impl Run {
         }
     }
 
-    /// Returns the error that aborted the run, if any.
-    pub fn failure(&self) -> Option<&anyhow::Error> {
-        self.outcome.failure.as_ref()
-    }
-
-    /// Returns the results of all checkers.
-    pub fn results(&self) -> &Results {
-        &self.results
-    }
-
     /// Returns the checker results and the history, or `None` if the run aborted.
     pub(super) fn into_checked_history(self) -> Option<(Results, History)> {
-        self.outcome
-            .failure
-            .is_none()
-            .then_some((self.results, self.outcome.history))
-    }
-
-    /// Returns the history of client operations.
-    pub fn history(&self) -> &History {
-        &self.outcome.history
+        let is_complete = self.failure().is_none();
+        is_complete.then(|| (self.results, self.outcome.history.clone()))
     }
 
     /// Returns the journal, which holds the message counts and the recorded send and receive events.
@@ -319,40 +153,9 @@ impl Run {
         &self.outcome.states
     }
 
-    /// Returns a table of the messages and of what happened to each one. If the run did not record all messages, the
-    /// table contains only the messages in the journal.
-    #[doc(hidden)]
-    pub fn message_table(&self) -> MessageTable {
-        let table = self
-            .message_log()
-            .and_then(|log| MessageTable::read(&log[..]).ok());
-        table.unwrap_or_else(|| MessageTable::of_journal(self.journal()))
-    }
-
     /// Returns the number of messages affected by each kind of network fault.
     pub fn net(&self) -> FaultCounts {
         self.outcome.fault_counts
-    }
-
-    /// Returns a one-line description of the run.
-    pub fn description(&self) -> &str {
-        &self.description
-    }
-
-    /// Returns the name of the workload.
-    pub fn workload(&self) -> &str {
-        self.workload.name()
-    }
-
-    /// Returns the decoder of the run's operations.
-    #[doc(hidden)]
-    pub fn decoder(&self) -> Decoder<'_> {
-        Decoder::of(&*self.workload)
-    }
-
-    /// Returns the settings of the run.
-    pub fn settings(&self) -> &Settings {
-        &self.settings
     }
 
     /// Returns a hash of the operation times, the message counts and the virtual time.
@@ -362,7 +165,7 @@ impl Run {
         let parts = times.chain([
             counts.sent,
             counts.received,
-            self.virtual_time.as_nanos() as u64,
+            self.virtual_time().as_nanos() as u64,
         ]);
         parts.fold(0, |hash: u64, part| {
             hash.rotate_left(5).wrapping_mul(31).wrapping_add(part)
@@ -417,23 +220,11 @@ impl Run {
             .collect()
     }
 
-    /// Writes the run's metadata, history and results to a new directory under `root`, and returns the path of its
-    /// `results.json`. The messages are included if they were [recorded](super::Simulation::record_all_messages). This
-    /// method does not render the HTML report. For that, use `eddy::write_report`, or run `eddy analyze --report`
-    /// later.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
-    pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
-        self.store(root, &self.metadata(None), None)
-    }
-
     /// Stores this failed run under `$EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
     /// line for the user, which says either how to render the run's report or why the run could not be stored.
     pub(super) fn store_failed_run(&self, command: &str) -> String {
         let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
-        match self.store(Path::new(&root), &self.metadata(Some(command)), None) {
+        match self.store(Path::new(&root), self.metadata(Some(command)), None) {
             Ok(results_path) => {
                 let run_dir = results_path.parent().unwrap_or(&results_path).display();
                 // `eddy analyze` checks the history, which does not show why a run was aborted.
@@ -444,88 +235,6 @@ impl Run {
             }
             Err(error) => format!("its page: not written: {error:#}"),
         }
-    }
-
-    /// Returns the run's metadata. `command` is the command line that replays the run.
-    #[doc(hidden)]
-    pub fn metadata(&self, command: Option<&str>) -> RunRecord {
-        RunRecord {
-            description: format!("seed {}: {}", self.seed, self.description),
-            command: command.map(str::to_owned),
-            ..RunRecord::new(self.workload.name(), &self.settings, self.seed)
-        }
-    }
-
-    /// Like [`write_report`](Self::write_report), but stores `record` as the metadata, and renders an HTML report if
-    /// `draw_pages` is given. Returns the path of `index.html`, or of `results.json` if there is no report.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
-    #[doc(hidden)]
-    pub fn store(
-        &self,
-        root: &Path,
-        record: &RunRecord,
-        draw_pages: Option<DrawPages>,
-    ) -> anyhow::Result<std::path::PathBuf> {
-        let mut directory = RunDirectory::create(root, self.workload.name())?;
-        directory.begin(record)?;
-        let mut problems = directory.write_history(self.history());
-        let trace = self.trace();
-        trace.write(&directory, self.message_log().as_deref().map(Vec::as_slice))?;
-        directory.write_stacks(&self.stacks)?;
-        let run = RunSummary {
-            journal: Some(self.journal()),
-            failure: self.failure(),
-            warnings: self.warnings(),
-            ..RunSummary::of(&*self.workload, record, self.history())
-        };
-        let mut results = self.results.clone();
-        match draw_pages {
-            Some(_) => trace.explain_with_paths(&run, &mut results),
-            None => trace.explain(&run, &mut results),
-        }
-        let writer = RunWriter {
-            directory: &directory,
-            run: &run,
-            record: Some(record),
-            draw_pages,
-        };
-        problems.extend(writer.write_report(&trace, &mut results));
-        problems.extend(writer.write_results(&results));
-        match problems.first() {
-            Some(problem) => anyhow::bail!("{problem}"),
-            None => Ok(writer
-                .page()
-                .unwrap_or_else(|| directory.file("results.json"))),
-        }
-    }
-
-    /// Returns what the run recorded besides its history.
-    #[doc(hidden)]
-    pub fn trace(&self) -> RunTrace {
-        RunTrace {
-            messages: Some(self.message_table()),
-            states: StateLog::of(self.states()),
-            log: self.outcome.log.clone(),
-            recovery: self.outcome.recovery_record.clone(),
-        }
-    }
-
-    /// Returns the results with an explanation of the anomaly or the stall, if the run has one.
-    #[doc(hidden)]
-    pub fn explained_results(&self) -> Results {
-        let mut results = self.results.clone();
-        if needs_explanation(&self.outcome, &results) {
-            let record = self.metadata(None);
-            let run = RunSummary {
-                warnings: self.warnings(),
-                ..RunSummary::of(&*self.workload, &record, self.history())
-            };
-            self.trace().explain(&run, &mut results);
-        }
-        results
     }
 
     /// Returns whether the recovery check injected an outage.
@@ -544,11 +253,6 @@ impl Run {
         self.outcome.pauses
     }
 
-    /// Returns the warnings, for example about late replies. Warnings do not affect the verdict.
-    pub fn warnings(&self) -> &[Warning] {
-        &self.outcome.warnings
-    }
-
     /// Returns how the cluster recovered from the run's faults, and from any [outages](super::Simulation::outages)
     /// (extra faults that are injected after the run).
     ///
@@ -560,7 +264,8 @@ impl Run {
         self.outcome.recovery.as_ref().unwrap_or_else(|reason| {
             panic!(
                 "seed {}: {}\nthe recovery is unknown: {reason}",
-                self.seed, self.description
+                self.start.seed,
+                self.description()
             )
         })
     }
@@ -577,7 +282,7 @@ impl Run {
 
     /// Returns the virtual time that elapsed during the run.
     pub fn virtual_time(&self) -> Duration {
-        self.virtual_time
+        self.outcome.elapsed
     }
 
     /// Returns how many operations the clients invoked.

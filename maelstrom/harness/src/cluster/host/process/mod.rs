@@ -34,6 +34,7 @@ use tempfile::TempDir;
 
 use super::output::Outputs;
 use super::{BuildTool, Event, Host, RecentOutput, StderrLine, file_names};
+use crate::cluster::host::DataDirectories;
 use crate::tools::clock::Clock;
 use crate::tools::limits::BACKLOG_BYTES;
 use crate::tools::stacks::{Dump, Exception};
@@ -86,6 +87,7 @@ pub struct ProcessHost {
     /// clocks.
     clock: Clock,
     nodes: Vec<Node>,
+    data_directories: DataDirectories,
     /// The processes that have been killed but have not exited yet. The kernel can take a while to terminate a process.
     killed_processes: Vec<Process>,
     events: VecDeque<Event>,
@@ -132,26 +134,24 @@ impl ProcessHost {
         names: &[String],
         log_dir: &Path,
     ) -> Result<ProcessHost> {
-        let display_path = |path: &Path| path.display().to_string();
         raise_file_limit(names.len());
         let outputs = Outputs::create(names, Some(log_dir))?;
         let data_root = std::path::absolute(log_dir.with_file_name("node-data"))?;
-        let new_node = |(name, file_name): (&String, String)| -> Result<Node> {
-            let data_dir = data_root.join(&file_name);
-            std::fs::create_dir_all(&data_dir).with_context(|| display_path(&data_dir))?;
-            Ok(Node {
-                name: name.clone(),
-                data_dir,
-                process: None,
-            })
+        let new_node = |(name, file_name): (&String, String)| Node {
+            name: name.clone(),
+            data_dir: data_root.join(file_name),
+            process: None,
         };
-        let nodes = names.iter().zip(file_names(names));
+        let nodes = Vec::from_iter(names.iter().zip(file_names(names)).map(new_node));
+        let data_directories =
+            DataDirectories::create(nodes.iter().map(|node| node.data_dir.clone()))?;
         Ok(ProcessHost {
             build,
             cancellation,
             created_at: Instant::now(),
             clock: Clock::default(),
-            nodes: nodes.map(new_node).collect::<Result<_>>()?,
+            nodes,
+            data_directories,
             killed_processes: Vec::new(),
             events: VecDeque::new(),
             events_since_flush: 0,
@@ -388,6 +388,10 @@ impl Host for ProcessHost {
 
     fn has_started_copy(&self) -> bool {
         self.build.has_started_copy
+    }
+
+    fn full_disk(&self) -> Option<String> {
+        self.data_directories.full_disk()
     }
 
     fn build_tool(&self) -> Option<BuildTool> {

@@ -8,6 +8,7 @@
 //! A node may *relay* a request under the name of its client. The row belongs to the node that wrote it, and the reply
 //! answers both the copy and the original.
 
+mod bytes;
 mod selection;
 
 use std::collections::BTreeMap;

@@ -19,7 +19,10 @@ use super::nodes::{ClientNames, add_node_names};
 use super::service::Service;
 use super::staleness::{self, Staleness};
 use super::stats::{self, StatsAnalysis};
-use super::{Analysis, Breach, Contradiction, Finding, Rules, Timeouts, VALID_IN_EDDY, Verdict};
+use super::{
+    AbortCause, Analysis, Breach, Contradiction, Finding, PassRules, Timeouts, VALID_IN_EDDY,
+    Verdict,
+};
 use crate::cluster::trace::{LogLine, adversary_moves};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
@@ -88,15 +91,14 @@ pub struct Results {
     /// The time at which the run was interrupted, if it was.
     interrupted_at: Option<Duration>,
     /// Why the run ended early, if that was not the user's wish.
-    abort_reason: Option<String>,
+    abort: Option<(AbortCause, String)>,
     /// The verdict that replaces those of the checkers, and the sentence that says why.
     adopted: Option<(Verdict, String)>,
     /// What the recovery check saw after the history. It does not count toward the verdict.
     recovery_observation: RecoveryObservation,
     service: Service,
     /// The rules by which the run ends. They do not count toward the verdict.
-    #[doc(hidden)]
-    pub rules: Rules,
+    rules: PassRules,
 }
 
 /// Checks a finished history. `net` holds the network's statistics, if there are any.
@@ -147,11 +149,11 @@ pub fn check(
         settings: settings.clone(),
         attached: Vec::new(),
         interrupted_at: None,
-        abort_reason: None,
+        abort: None,
         adopted: None,
         recovery_observation: RecoveryObservation::Skipped,
         service: Service::of(history),
-        rules: Rules::default(),
+        rules: PassRules::default(),
     };
     if let Some(net) = net {
         results.attach("net", net);
@@ -211,7 +213,7 @@ impl Results {
     /// Returns whether a correct program could have served as few requests. After a disruption, only the recovery check
     /// can show that. Nothing excuses a run that misses the availability that its test requires.
     pub(crate) fn has_acceptable_service(&self) -> bool {
-        let is_whole_run = self.abort_reason.is_none() && self.adopted.is_none();
+        let is_whole_run = self.abort.is_none() && self.adopted.is_none();
         is_whole_run
             && self.availability.verdict() != Verdict::Invalid
             && match self.service {
@@ -221,8 +223,14 @@ impl Results {
             }
     }
 
-    pub(crate) fn set_recovery_observation(&mut self, observation: RecoveryObservation) {
-        self.recovery_observation = observation;
+    /// Adds what decides the run's ending besides the checkers and the warnings.
+    pub(crate) fn observe(&mut self, recovery: RecoveryObservation, rules: PassRules) {
+        self.recovery_observation = recovery;
+        self.rules = rules;
+    }
+
+    pub(crate) fn rules(&self) -> PassRules {
+        self.rules
     }
 
     /// Records that the run was interrupted at time `at`. The verdict is then `invalid` if a checker [proves an
@@ -236,31 +244,35 @@ impl Results {
         }
     }
 
-    /// Like [`interrupt`](Results::interrupt), for a run that aborted. `reason`, such as the report of a crash, precedes
+    /// Like [`interrupt`](Results::interrupt), for a run that aborted. `error`, such as the report of a crash, precedes
     /// all other explanations.
-    #[doc(hidden)]
-    pub fn abort(&mut self, at: Duration, reason: String) {
+    pub(crate) fn abort(&mut self, at: Duration, cause: AbortCause, error: &anyhow::Error) {
         self.interrupt(at);
-        self.abort_reason = Some(reason);
+        self.abort = Some((cause, format!("{error:#}")));
+        self.breach = error.downcast_ref().cloned();
     }
 
     /// Replaces the verdict with that of Maelstrom, which saw more of the run. `note` replaces the checkers' findings.
-    #[doc(hidden)]
-    pub fn adopt_verdict(&mut self, verdict: Verdict, note: String) {
+    pub(crate) fn adopt_verdict(&mut self, verdict: Verdict, note: String) {
         self.interrupted_at = None;
+        self.breach = None;
         self.adopted = Some((verdict, note));
     }
 
-    /// Returns why the verdict was [adopted](Results::adopt_verdict), if it was.
+    /// Returns why the verdict is Maelstrom's, if it is.
     #[doc(hidden)]
     pub fn adoption_note(&self) -> Option<&str> {
         self.adopted.as_ref().map(|(_, note)| note.as_str())
     }
 
-    /// Returns why the run [aborted](Results::abort), if it did.
+    /// Returns the report of the error that aborted the run, if one did.
     #[doc(hidden)]
     pub fn abort_reason(&self) -> Option<&str> {
-        self.abort_reason.as_deref()
+        self.abort.as_ref().map(|(_, reason)| reason.as_str())
+    }
+
+    pub(crate) fn abort_cause(&self) -> Option<AbortCause> {
+        self.abort.as_ref().map(|(cause, _)| *cause)
     }
 
     /// Returns whether the run was [interrupted](Results::interrupt).
@@ -361,9 +373,9 @@ impl Results {
         self.breach().is_some_and(|breach| breach.explains_run)
     }
 
-    /// Returns the headline of the breach, unless the history is valid.
+    /// Returns the headline of the breach, unless the history is valid or the report of an abort has it already.
     fn breach_of_verdict(&self) -> Option<String> {
-        let breach = self.breach()?;
+        let breach = self.breach().filter(|_| self.abort.is_none())?;
         (self.verdict() != Verdict::Valid).then(|| breach.headline.clone())
     }
 
@@ -513,7 +525,7 @@ impl Results {
     pub fn explanation(&self) -> Option<String> {
         let headline = self.diagnosis_of_verdict().map(Explanation::headline);
         join_lines([
-            self.abort_reason.clone(),
+            self.abort_reason().map(str::to_owned),
             self.breach_of_verdict(),
             headline,
             self.reasons(),
@@ -530,7 +542,7 @@ impl Results {
 
     /// Returns the line about the run's interruption. An aborted run has none.
     fn describe_interruption(&self) -> Option<String> {
-        if self.abort_reason.is_some() {
+        if self.abort.is_some() {
             return None;
         }
         let at = self.interrupted_at?.as_secs_f64();

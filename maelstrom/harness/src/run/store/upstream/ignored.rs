@@ -1,6 +1,7 @@
 //! Finds the nodes that Maelstrom ignored. After a line that it cannot parse or deliver, Maelstrom logs an error and
 //! stops reading the node's stdout. The test goes on, and to the clients the node has merely stopped answering.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::iter::{self, Peekable};
@@ -34,6 +35,49 @@ const STARTED_LINE: &str = "Relative time begins now";
 /// The most lines that are read from a quotation of a node's output. Maelstrom prints a message with one line per field.
 const MAX_QUOTED_LINES: usize = 20;
 
+/// How long Maelstrom's clients wait for a reply.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How far the latest kill or pause of a node has come.
+enum Outage {
+    /// The process is being killed or is dead, so it may have left half a line.
+    Killed,
+    /// The node is paused, or its next process is starting.
+    Unavailable,
+    /// The nemesis reported the repair in this line of the log.
+    Over(String),
+}
+
+impl Outage {
+    /// Returns the stage that a line of the log announces for `node`, if any.
+    fn after(line: &str, node: &str, before: Option<&Outage>) -> Option<Outage> {
+        let (_, event) = line
+            .split_once("maelstrom.db: ")
+            .or_else(|| line.split_once(":nemesis\t:info\t"))?;
+        let is_step = |step: &str| event.strip_prefix(step) == Some(node);
+        let has_result = |result: &str| event.contains(&format!("\"{node}\" {result}"));
+        match before {
+            _ if is_step("Killing ") => Some(Outage::Killed),
+            _ if has_result(":paused") => Some(Outage::Unavailable),
+            Some(Outage::Killed) if is_step("Setting up ") => Some(Outage::Unavailable),
+            Some(Outage::Unavailable) if has_result(":started") || has_result(":resumed") => {
+                Some(Outage::Over(line.to_owned()))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the outage has used up some of the time that a client waited until the time of `line`.
+    fn delays_reply_at(&self, line: &str) -> bool {
+        match self {
+            Outage::Killed | Outage::Unavailable => true,
+            Outage::Over(repair) => {
+                time_between(repair, line).is_some_and(|time| time < CLIENT_TIMEOUT)
+            }
+        }
+    }
+}
+
 /// A node whose output Maelstrom stopped reading.
 pub(crate) struct IgnoredNode {
     /// What the node wrote.
@@ -63,6 +107,7 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
     let mut start_line = None;
     let mut ignored: Vec<IgnoredNode> = Vec::new();
     let mut previous_line = String::new();
+    let mut outages: BTreeMap<&str, Outage> = BTreeMap::new();
     // The teardown itself causes errors: a killed node leaves half a line, and its peers still send it messages.
     let mut lines = lines
         .take_while(|line| !line.contains(TEARDOWN_LINE))
@@ -71,7 +116,15 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
         if line.contains(STARTED_LINE) {
             start_line = Some(line.clone());
         }
+        // Most lines are about operations.
+        if line.contains("maelstrom.db: ") || line.contains(":nemesis") {
+            for node in nodes {
+                let stage = Outage::after(&line, node, outages.get(node.as_str()));
+                outages.extend(stage.map(|stage| (node.as_str(), stage)));
+            }
+        }
         if let Some(node) = node_in_error_header(&previous_line)
+            && !matches!(outages.get(node), Some(Outage::Killed))
             && ignored
                 .iter()
                 .all(|earlier| earlier.warning.node.as_deref() != Some(node))
@@ -88,7 +141,13 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
             let (kind, mut first) = match late_endpoint {
                 Some(dest) => (WarningKind::LostStartRace, describe_start_race(node, dest)),
                 None => {
-                    let kind = kind_of_error(error);
+                    let was_delayed = outages
+                        .get(node)
+                        .is_some_and(|outage| outage.delays_reply_at(&previous_line));
+                    let kind = match kind_of_error(error) {
+                        WarningKind::ReplyToGoneClient if was_delayed => WarningKind::MutedNode,
+                        kind => kind,
+                    };
                     (kind, describe_error(node, since, kind, error))
                 }
             };
@@ -134,6 +193,11 @@ fn describe_error(node: &str, since: Option<Duration>, kind: WarningKind, error:
         && let Some(client) = client_in(error)
     {
         format!("because {node} replied to {client} after that client had timed out or closed")
+    } else if kind == WarningKind::MutedNode {
+        format!(
+            "because {node} answered a request that Maelstrom had kept while {node} was killed or paused, and whose \
+             client had timed out. A correct node does that too. Test these faults on Eddy instead"
+        )
     } else if kind == WarningKind::RepeatedInitOk {
         format!("because {node} sent a second or a late init_ok")
     } else {
@@ -263,6 +327,41 @@ mod tests {
             let nodes = ["n0", "n1"].map(str::to_owned);
             let warnings = warnings_from_lines(lines.into_iter().map(str::to_owned), &nodes);
             assert_eq!(warnings[0].kind, expected, "{dest}");
+        }
+    }
+
+    #[test]
+    fn late_reply_is_maelstroms_fault_only_just_after_the_nodes_own_outage() {
+        use WarningKind::{MalformedLine, MutedNode, ReplyToGoneClient};
+        let late_reply =
+            "java.lang.AssertionError: Assert failed: Invalid dest for message {:dest \"c9\"}";
+        let half_line = "clojure.lang.ExceptionInfo: Node n1 printed a line to STDOUT which was not well-formed JSON";
+        let paused = ":nemesis\t:info\t:pause\t{\"n1\" :paused}";
+        let other_paused = ":nemesis\t:info\t:pause\t{\"n10\" :paused}";
+        let resumed = ":nemesis\t:info\t:resume\t{\"n1\" :resumed, \"n10\" :resumed}";
+        let (killed, starting) = ("maelstrom.db: Killing n1", "maelstrom.db: Setting up n1");
+        for (events, error_s, error, expected) in [
+            (&[paused, resumed][..], 14, late_reply, Some(MutedNode)),
+            (&[paused, resumed], 16, late_reply, Some(ReplyToGoneClient)),
+            (
+                &[other_paused, resumed],
+                11,
+                late_reply,
+                Some(ReplyToGoneClient),
+            ),
+            (&[killed, starting], 11, late_reply, Some(MutedNode)),
+            (&[starting], 11, late_reply, Some(ReplyToGoneClient)),
+            (&[killed], 11, half_line, None),
+            (&[killed, starting], 11, half_line, Some(MalformedLine)),
+        ] {
+            let at = |second: u32, text: &str| format!("2026-01-01 10:00:{second},000\t{text}");
+            let mut lines = Vec::from_iter(events.iter().map(|event| at(10, event)));
+            lines.push(at(error_s, "[n1 stdout] maelstrom.process: Error!"));
+            lines.push(error.to_owned());
+            let nodes = ["n1", "n10"].map(str::to_owned);
+            let warnings = warnings_from_lines(lines.into_iter(), &nodes);
+            let kind = warnings.first().map(|warning| warning.kind);
+            assert_eq!(kind, expected, "{events:?} {error_s}");
         }
     }
 

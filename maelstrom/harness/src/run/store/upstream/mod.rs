@@ -114,7 +114,7 @@ impl RunDirectory {
         let ignored_nodes = self.ignored_nodes();
         let mut warnings = ignored_nodes.iter().map(|node| &node.warning);
         // A node that Maelstrom ignores cannot answer the setup.
-        let bad_line = warnings.find(|warning| warning.kind != WarningKind::LostStartRace);
+        let bad_line = warnings.find(|warning| !warning.kind.blames_harness());
         MaelstromFailure::of_crashed_test(trace, bad_line, |node| {
             read_tail(&self.node_log_file(node))
         })

@@ -98,7 +98,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::{Load, Run, Simulation, secs};
-use crate::cluster::host::Host;
 use crate::cluster::net::InFlight;
 use crate::run::check::Verdict;
 use crate::run::observer::NoopObserver;
@@ -354,7 +353,6 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
     );
     let (plan, check_outcome) = simulation.into_plan(load);
     let outcome = phases::run(plan, &mut host, &mut NoopObserver);
-    let now = host.now();
     let trace = host.into_trace();
     let needs_check = matches!(trace.end, None | Some(EndReason::Complete));
     order.0.trace.replace(Some(trace));
@@ -362,7 +360,7 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
         // `resume_unwind` does not call the panic hook, so nothing is printed.
         resume_unwind(Box::new(RunAbandoned));
     }
-    let run = check_outcome(outcome, now);
+    let run = check_outcome(outcome);
     order.0.check_result.replace(Some(CheckResult {
         verdict: run.verdict(),
         anomalies: run.failure_kinds(),

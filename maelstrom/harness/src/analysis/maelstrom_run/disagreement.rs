@@ -2,12 +2,11 @@
 
 use std::fmt;
 
-use eddy_harness::analysis::ending::Statement;
-use eddy_harness::run::store::{RunDirectory, failed_checkers};
-use eddy_harness::tools::text::cut_off;
-
-use crate::check::{Results, Verdict};
+use crate::analysis::ending::Statement;
 use crate::edn::Value;
+use crate::run::check::{Results, Verdict};
+use crate::run::store::{RunDirectory, failed_checkers};
+use crate::tools::text::cut_off;
 
 /// The maximum length of Eddy's finding in a reason. The explanation that is printed after the
 /// reason has the full finding.
@@ -27,7 +26,7 @@ const STRICTER_RULES: [(&str, &str); 2] = [
 
 /// Replaces Eddy's verdict with that in Maelstrom's `stored` results. Each clause in `missing` names something that
 /// Eddy's check lacked.
-pub(super) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, missing: &[String]) {
+pub(crate) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, missing: &[String]) {
     let finding = failed_checkers(stored)
         .map(|checkers| format!("Maelstrom reports {checkers}. "))
         .unwrap_or_default();
@@ -39,11 +38,12 @@ pub(super) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, mis
 }
 
 /// Two different verdicts on one history.
-pub(crate) struct Disagreement {
-    pub maelstrom: Verdict,
-    pub eddy: Verdict,
+#[derive(Clone)]
+pub struct Disagreement {
+    pub(crate) maelstrom: Verdict,
+    eddy: Verdict,
     /// A clause that says why they differ.
-    pub reason: String,
+    pub(crate) reason: String,
 }
 
 impl Disagreement {
