@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// have a higher term than all earlier leaders.
 pub(crate) type Term = u64;
 
-/// The wire format of a packet. If `admission` is `None`, the JSON is the same as for the bare packet.
+/// The wire format of a packet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The packet.
@@ -16,8 +16,7 @@ pub struct Envelope {
     pub(super) packet: Packet,
     /// Piggybacked data for the [`Admission`](raft::Admission) protocol. A node with an empty disk may have forgotten
     /// an earlier vote, so the protocol decides when such a node can safely vote again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) admission: Option<Note>,
+    pub(super) admission: Note,
 }
 
 /// A message and its term.

@@ -34,7 +34,10 @@ fn leader_that_learns_of_a_second_leader_stops() {
         Strategy::Hardened.node(cx, files, &options)
     };
     let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
-    let raft = |term: &Value, rpc: Value| json!({"type": "raft", "packets": [[0, {"term": term, "rpc": rpc}]]});
+    let raft = |term: &Value, rpc: Value| {
+        let envelope = json!({"term": term, "rpc": rpc, "admission": {"founders": {}}});
+        json!({"type": "raft", "packets": [[0, envelope]]})
+    };
     n1.send("c1", json!({"type": "stock", "msg_id": 1, "product": "p"}));
     term_of_next(&mut n1, "pre_vote");
     n1.send(

@@ -14,8 +14,7 @@
 //! Without the mark, a server that missed the founding could lose its disk and then pass for a late founder.
 //!
 //! A replacement cannot add its own disk instead. Some list that it has not seen may name its earlier disk, and the
-//! cluster would split. A mark is an entry with a key of its own and a constant value, so it contradicts no list, and
-//! earlier releases pass it on.
+//! cluster would split. A mark is an entry with a key of its own and a constant value, so it contradicts no list.
 
 use glomers::NodeId;
 

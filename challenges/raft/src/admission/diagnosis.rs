@@ -1,7 +1,5 @@
 //! Explains to the operator why a server does not take part in its cluster, and what to do about it.
 
-use glomers::NodeId;
-
 use super::{Admission, Participant, Status};
 
 /// An empty server counts as blocked after this many roll calls. Fewer would report the normal start of a cluster whose
@@ -21,10 +19,6 @@ const NEEDS_CLUSTER: &str = "this node has no data and may only rejoin a cluster
 const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started before. It waits for a quorum of other \
     nodes, including their leader";
 
-const NEEDS_NOTES: &str = "this node has no data, and a running node does not answer its roll calls. Either that node \
-    runs release 0.1.0 and must be upgraded first, or this program parses its messages as a `Packet` and not as an \
-    `Envelope`";
-
 const NEEDS_ENTRIES: &str = "this node waits for a leader with the entries that the other nodes reported when it \
     rejoined. If all nodes that had those entries have lost their disks, no leader can be elected. To give the entries \
     up, stop all nodes that lost their disks, and then start them with empty ones";
@@ -42,13 +36,6 @@ pub(super) const WRONG_CLUSTER_ADVICE: &str = "This node stops, and keeps its da
     directory. To replace its data with that of the other nodes, move its directory away and restart it with \
     `--start rejoin`";
 
-pub(super) fn missing_note_warning(sender: &NodeId) -> String {
-    format!(
-        "the first pre-vote of {sender} has no admission note, so a lost disk may not be replaced safely. Upgrade \
-         {sender}, or parse this program's messages as an `Envelope` and not as a `Packet`"
-    )
-}
-
 impl<S: Participant> Admission<S> {
     /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server does
     /// not count as blocked during its first few roll calls, or during the election that may follow its admission.
@@ -60,18 +47,13 @@ impl<S: Participant> Admission<S> {
         if self.roll_call.elapsed(self.now) < self.interval * ROLL_CALLS_UNTIL_BLOCKED {
             return None;
         }
-        let ignores_roll_calls = |server: &NodeId| !self.roll_call.has_responded(server);
-        Some(
-            if self.senders_without_notes.iter().any(ignores_roll_calls) {
-                NEEDS_NOTES
-            } else if self.roll_call.highest_term() > 0 {
-                NEEDS_REPORTS
-            } else if self.state.status == Status::New {
-                NEEDS_ALL_SERVERS
-            } else {
-                NEEDS_CLUSTER
-            },
-        )
+        Some(if self.roll_call.highest_term() > 0 {
+            NEEDS_REPORTS
+        } else if self.state.status == Status::New {
+            NEEDS_ALL_SERVERS
+        } else {
+            NEEDS_CLUSTER
+        })
     }
 
     /// Logs the reason why the server is blocked if it has changed, together with the servers that have not responded.

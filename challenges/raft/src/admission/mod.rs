@@ -49,8 +49,8 @@ pub struct Outbound<P> {
     pub to: NodeId,
     /// The message.
     pub packet: P,
-    /// The note for the receiver's [`Admission`], if any.
-    pub note: Option<Note>,
+    /// The note for the receiver's [`Admission`].
+    pub note: Note,
 }
 
 /// The filter between a server and its network.
@@ -70,8 +70,6 @@ pub struct Admission<S: Participant> {
     responses: BTreeMap<NodeId, Note>,
     /// The servers that belong to another cluster.
     foreign_servers: BTreeSet<NodeId>,
-    /// The servers that sent a message without a note while this server waited to be admitted.
-    senders_without_notes: BTreeSet<NodeId>,
     /// Whether the server has been admitted as a replacement, but does not have the lost entries yet.
     is_catching_up: bool,
     /// The time at which the server was admitted, or has last heard from a leader since.
@@ -104,7 +102,7 @@ impl<S: Participant> Admission<S> {
         interval: Duration,
     ) -> Self {
         let report = server.report();
-        // Members from earlier releases may lack a cluster ID. Release 0.1.0 stored no admission state at all, and
+        // The disks of earlier releases may lack a cluster ID. Release 0.1.0 stored no admission state at all, and
         // 0.2.0 listed no founders for such a member or for a single voter.
         let is_unlisted_founder = match stored_state.as_ref().map(|state| &state.status) {
             None => report.term > 0,
@@ -131,7 +129,6 @@ impl<S: Participant> Admission<S> {
             roll_call: RollCall::new(interval),
             responses: BTreeMap::new(),
             foreign_servers: BTreeSet::new(),
-            senders_without_notes: BTreeSet::new(),
             interval,
             now: Duration::ZERO,
             logged_reason: None,
@@ -202,16 +199,16 @@ impl<S: Participant> Admission<S> {
         now: Duration,
         from: &NodeId,
         packet: S::Packet,
-        note: Option<Note>,
+        note: Note,
     ) {
         let purpose = S::purpose(&packet);
         match note {
-            Some(Note::Founders(founders)) => {
+            Note::Founders(founders) => {
                 if !self.accept_cluster_id(server, from, founders, purpose) {
                     return;
                 }
             }
-            Some(Note::RollCall { disk }) => {
+            Note::RollCall { disk } => {
                 self.foreign_servers.remove(from);
                 let response = Note::Present {
                     caller: disk,
@@ -219,13 +216,11 @@ impl<S: Participant> Admission<S> {
                 };
                 self.responses.insert(from.clone(), response);
             }
-            Some(Note::Present { caller, report }) => {
+            Note::Present { caller, report } => {
                 if !self.is_admitted() && caller == self.state.disk {
                     self.roll_call.record_response(from, report);
                 }
             }
-            Some(Note::New { .. }) => {}
-            None => self.handle_missing_note(from, &packet),
         }
         if purpose == Purpose::Other {
             self.waits_for_leader_since = now;
@@ -279,7 +274,7 @@ impl<S: Participant> Admission<S> {
             .map(|(to, note)| Outbound {
                 to,
                 packet: S::carrier(),
-                note: Some(note),
+                note,
             })
             .collect();
         outbound.extend(self.filter(messages));
@@ -304,7 +299,6 @@ impl<S: Participant> Admission<S> {
                 }
                 _ => return None,
             };
-            let note = Some(note);
             Some(Outbound { to, packet, note })
         };
         messages.into_iter().filter_map(to_outbound).collect()
@@ -376,19 +370,6 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Handles a message that has no note. Earlier releases send such messages. So does a program that parses its
-    /// messages as bare packets, and whose roll calls therefore never arrive. Its pre-votes stand in for the responses.
-    fn handle_missing_note(&mut self, from: &NodeId, packet: &S::Packet) {
-        if self.is_admitted() || self.roll_call.has_responded(from) {
-            return;
-        }
-        self.senders_without_notes.insert(from.clone());
-        if S::is_first_pre_vote(packet) {
-            self.roll_call.record_response(from, None);
-            self.log(diagnosis::missing_note_warning(from));
-        }
-    }
-
     /// Returns this server's report for a roll call, or `None` if it has not been admitted.
     fn report(&self, server: &S) -> Option<Report> {
         let floor = self.state.floor()?;
@@ -453,7 +434,6 @@ impl<S: Participant> Admission<S> {
     fn admit(&mut self, status: Status) {
         self.state.status = status;
         self.roll_call.clear();
-        self.senders_without_notes.clear();
     }
 
     fn log(&mut self, message: impl Into<String>) {

@@ -9,21 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::state::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
-/// Admission data that is attached to a Raft message. Every message has a note, unless it comes from an earlier release.
+/// The admission data that every Raft message carries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender's disk is empty. Only release 0.2.0 sends this note, and later releases ignore it. They must
-    /// still parse it, or they would drop the Raft message that carries it during an upgrade.
-    New {
-        /// The sender's disk ID.
-        disk: DiskId,
-        /// The receiver's disk ID, if the sender has seen it.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        seen: Option<DiskId>,
-        /// The time since the sender started, in milliseconds.
-        uptime_ms: u64,
-    },
     /// The sender is a member of the cluster with this ID.
     Founders(Founders),
     /// A *roll call*, which asks the receiver for a [`Report`]. A server sends a roll call if its own disk is empty.

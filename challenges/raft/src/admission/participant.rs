@@ -33,12 +33,6 @@ pub trait Participant {
     /// Returns the purpose that a message serves in an election.
     fn purpose(packet: &Self::Packet) -> Purpose;
 
-    /// Returns whether a message is a pre-vote for the first term, which shows that its sender had no data. This lets
-    /// a cluster start even if its messages lose their notes. The default implementation returns false.
-    fn is_first_pre_vote(_packet: &Self::Packet) -> bool {
-        false
-    }
-
     /// Returns a no-op message, which carries a note when there is nothing else to send.
     fn carrier() -> Self::Packet;
 }

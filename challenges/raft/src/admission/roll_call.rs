@@ -115,7 +115,7 @@ impl RollCall {
         self.senders.clear();
     }
 
-    pub(super) fn has_responded(&self, server: &NodeId) -> bool {
+    fn has_responded(&self, server: &NodeId) -> bool {
         self.responses.contains_key(server)
     }
 

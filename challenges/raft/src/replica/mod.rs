@@ -406,7 +406,7 @@ fn send<C: Serialize>(cx: &Context, messages: Vec<Outbound<Packet<C>>>) {
     }
 }
 
-/// A message on the wire: `{"type": "raft", "term": …, "rpc": …}`.
+/// A message on the wire: `{"type": "raft", "term": …, "rpc": …, "admission": …}`.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum OutgoingMessage<C> {

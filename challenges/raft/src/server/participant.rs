@@ -49,10 +49,6 @@ impl<C: Command> Participant for Raft<C> {
         self.may_start_election = is_allowed;
     }
 
-    fn is_first_pre_vote(packet: &Packet<C>) -> bool {
-        packet.term == 0 && matches!(packet.rpc, Rpc::PreVote { .. })
-    }
-
     fn purpose(packet: &Packet<C>) -> Purpose {
         match packet.rpc {
             Rpc::PreVote {

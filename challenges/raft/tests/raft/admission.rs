@@ -216,7 +216,7 @@ fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() 
         assert!(!sim.is_admitted(0) && !sim.cluster.raft(0).is_leader());
         // Admit server 0, but keep the log from it.
         sim.run_with(2000, |message| {
-            message.to != 0 || matches!(message.note, Some(Note::Present { .. }))
+            message.to != 0 || matches!(message.note, Note::Present { .. })
         });
         assert!(sim.is_admitted(0) && !sim.cluster.raft(0).is_leader());
         sim.run(2000, THREE_SERVERS);

@@ -152,27 +152,3 @@ fn member_reports_that_its_start_mode_has_no_effect() {
         sim.assert_applied(&[1, 2], &["a"]);
     }
 }
-
-/// A program that parses its messages as bare packets loses all notes.
-#[test]
-fn cluster_without_notes_starts_but_admits_no_replacement() {
-    let run_without_notes = |sim: &mut TimedCluster| {
-        for _ in 0..300 {
-            for message in &mut sim.cluster.network {
-                message.note = None;
-            }
-            sim.run(10, THREE_SERVERS);
-        }
-    };
-    let mut sim = TimedCluster::new(3, Config::default());
-    run_without_notes(&mut sim);
-    sim.write("a");
-    run_without_notes(&mut sim);
-    sim.assert_applied(THREE_SERVERS, &["a"]);
-    assert!(sim.take_log(0).contains("no admission note"));
-
-    sim.replace_disk(2);
-    run_without_notes(&mut sim);
-    assert!(!sim.is_admitted(2));
-    assert!(sim.take_log(2).contains("release 0.1.0"));
-}

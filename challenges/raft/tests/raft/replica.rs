@@ -179,7 +179,7 @@ fn leader_that_learns_of_a_second_leader_stops() {
         Replica::new(cx, options).map(ListNode)
     };
     let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
-    let raft = |term: &Value, rpc: Value| json!({"type": "raft", "term": term, "rpc": rpc});
+    let raft = |term: &Value, rpc: Value| json!({"type": "raft", "term": term, "rpc": rpc, "admission": {"founders": {}}});
     n1.send("c1", json!({"type": "append", "msg_id": 1, "element": 5}));
     next_rpc(&mut n1, "pre_vote");
     n1.send(
@@ -198,4 +198,32 @@ fn leader_that_learns_of_a_second_leader_stops() {
     n1.send("n2", raft(&term, json!({"append_entries": heartbeat})));
     n1.run_for(Duration::from_secs(10));
     assert_eq!(n1.next_line(), None);
+}
+
+/// Without a note, a message could come from another cluster, or from a server that has forgotten its vote.
+#[test]
+fn vote_is_granted_only_to_a_request_with_a_known_note() {
+    let note_of_0_2_0 = json!({"new": {"disk": 1, "uptime_ms": 0}});
+    for (note, is_known) in [
+        (None, false),
+        (Some(note_of_0_2_0), false),
+        (Some(json!({"founders": {}})), true),
+    ] {
+        let make_node = |cx: &Context| {
+            let options = Options::with_request_timeout(Duration::from_mins(1));
+            Replica::new(cx, options).map(ListNode)
+        };
+        let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
+        n1.run_for(Duration::from_secs(10));
+        let rpc = json!({"request_vote": {"last_log_index": 0, "last_log_term": 0}});
+        let mut request = json!({"type": "raft", "term": 1, "rpc": rpc});
+        if let Some(note) = note {
+            request["admission"] = note;
+        }
+        n1.send("n0", request.clone());
+        n1.run_for(Duration::from_secs(1));
+        let has_voted = std::iter::from_fn(|| n1.next_body())
+            .any(|body| body["rpc"]["request_vote_reply"]["vote_granted"] == true);
+        assert_eq!(has_voted, is_known, "{request}");
+    }
 }

@@ -63,10 +63,6 @@ impl Participant for Elector {
         }
     }
 
-    fn is_first_pre_vote(packet: &Packet) -> bool {
-        packet.term == 1 && matches!(packet.message, Message::PreVote { .. })
-    }
-
     /// Returns a no-op message. `Admission` piggybacks its own data on the elector's messages. When the elector has
     /// nothing to send, the no-op message carries that data.
     fn carrier() -> Packet {

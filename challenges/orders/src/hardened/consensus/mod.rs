@@ -208,14 +208,14 @@ impl Groups {
     fn answer_roll_calls_without_replica(&self, cx: &Context, message: &Message) {
         let mut responses = Message::default();
         for (shard, envelope) in &message.packets {
-            if let Some(Note::RollCall { disk }) = envelope.admission
+            if let Note::RollCall { disk } = envelope.admission
                 && !self.groups.borrow().contains_key(shard)
             {
                 let note = Note::Present {
                     caller: disk,
                     report: None,
                 };
-                let response = Envelope::new(Raft::carrier(), Some(note));
+                let response = Envelope::new(Raft::carrier(), note);
                 responses.packets.push((*shard, response));
             }
         }

@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use glomers::NodeId;
 use raft::{
-    Admission, AdmissionState, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet,
-    Persistent, Raft, Record, StartMode, Status,
+    Admission, AdmissionState, Command, Config, Founders, Index, LogEnd, Note, Outbound, Output,
+    Packet, Persistent, Raft, Record, StartMode, Status,
 };
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +43,7 @@ pub(crate) struct InFlightMessage {
     pub to: usize,
     pub packet: Packet<Op>,
     /// Data that the admission protocol attaches to the Raft packet.
-    pub note: Option<Note>,
+    pub note: Note,
     /// The number of disks that the sender had lost when it sent the message.
     sender_lost_disk_count: u64,
 }
@@ -260,7 +260,7 @@ impl Cluster {
             let messages = output.messages.clone();
             server.pending_admission_write = match &mut server.admission {
                 Some(admission) => (Some(admission.state().clone()), admission.output(messages)),
-                None => (None, without_notes(messages)),
+                None => (None, with_empty_notes(messages)),
             };
             server.pending_output = Some(output);
         }
@@ -276,7 +276,7 @@ impl Cluster {
         let messages = raft.take_messages_during_write(server.now);
         let messages = match &server.admission {
             Some(admission) => admission.filter(messages),
-            None => without_notes(messages),
+            None => with_empty_notes(messages),
         };
         let count = messages.len();
         self.send(i, messages);
@@ -366,11 +366,12 @@ impl Cluster {
     }
 }
 
-fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>>> {
+/// Prepares the messages of a server that has no admission protocol, and whose peers therefore ignore its notes.
+fn with_empty_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>>> {
     let to_outbound = |(to, packet)| Outbound {
         to,
         packet,
-        note: None,
+        note: Note::Founders(Founders::new()),
     };
     messages.into_iter().map(to_outbound).collect()
 }

@@ -53,7 +53,7 @@ impl Message {
     /// Returns the disk whose roll call this message answers, if it is such a response.
     pub(super) fn caller(&self) -> Option<DiskId> {
         match self.envelope.admission {
-            Some(Note::Present { caller, .. }) => Some(caller),
+            Note::Present { caller, .. } => Some(caller),
             _ => None,
         }
     }

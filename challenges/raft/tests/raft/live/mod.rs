@@ -407,10 +407,10 @@ impl State {
         }: Envelope<IgnoredAny>,
     ) {
         self.has_traffic = true;
-        if let Some(Note::Present {
+        if let Note::Present {
             report: Some(report),
             ..
-        }) = admission
+        } = admission
         {
             self.best_reported_log = self.best_reported_log.max(report.log);
         }
