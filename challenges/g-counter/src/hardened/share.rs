@@ -7,8 +7,6 @@
 //! the version has changed. Compare-and-set costs two messages, just like a write.
 
 use glomers::prelude::*;
-use serde::Deserializer;
-use serde::de::Error as _;
 use serde_json::value::{RawValue, to_raw_value};
 
 /// The stored share of a node. Shares are ordered by version, so a newer share is greater than an older share.
@@ -18,7 +16,6 @@ pub(super) struct Share {
     pub version: u64,
     /// The sum of all `add` requests that the node has accepted, across restarts. Each amount fits in 64 bits, but the
     /// sum can be larger.
-    #[serde(deserialize_with = "read_total")]
     pub total: u128,
 }
 
@@ -126,13 +123,6 @@ async fn with_retries<T>(
     cx.retry_patiently(Backoff::default(), attempt).await
 }
 
-/// Reads a total with or without quotes. Earlier releases wrote a total beyond 64 bits as a string.
-fn read_total<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u128, D::Error> {
-    let json = Box::<RawValue>::deserialize(deserializer)?;
-    let digits = json.get().trim_matches('"');
-    digits.parse().map_err(D::Error::custom)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -142,8 +132,6 @@ mod tests {
         let share = Share::default().next_version(2 * u128::from(u64::MAX) + 1);
         let json = serde_json::to_string(&share).expect("a share can be written");
         assert_eq!(json, r#"{"version":1,"total":36893488147419103231}"#);
-        for json in [&json, r#"{"version":1,"total":"36893488147419103231"}"#] {
-            assert_eq!(serde_json::from_str::<Share>(json).ok(), Some(share));
-        }
+        assert_eq!(serde_json::from_str::<Share>(&json).ok(), Some(share));
     }
 }
