@@ -13,18 +13,10 @@ struct Arguments {
     /// The step of the lesson, or the solution, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
-
-    /// Any remaining arguments are ignored with a warning.
-    #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
-    ignored: Vec<String>,
 }
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    if !arguments.ignored.is_empty() {
-        let ignored = arguments.ignored.join(" ");
-        eprintln!("warning: these arguments have no effect: {ignored}");
-    }
     match arguments.strategy {
         Strategy::ByHand => match echo::by_hand::run() {
             Ok(()) => ExitCode::SUCCESS,

@@ -209,11 +209,11 @@ fn by_hand_strategy_answers_only_init_and_echo() {
 }
 
 #[test]
-fn misspelled_option_gets_a_warning() {
+fn misspelled_option_is_refused() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_echo"));
     let output =
         time_limit::output(command.args(["--stratgy", "simple"])).expect("the binary starts");
-    assert!(output.status.success(), "{output:?}");
-    let warning = "warning: these arguments have no effect: --stratgy simple\n";
-    assert!(output.stderr.starts_with(warning.as_bytes()), "{output:?}");
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    let error = String::from_utf8(output.stderr).unwrap();
+    assert!(error.contains("'--strategy'"), "{error}");
 }
