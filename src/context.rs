@@ -118,6 +118,11 @@ impl Context {
         self.shared.peers.get_or_init(peers)
     }
 
+    /// Returns the position of `name` in [`nodes`](Self::nodes), or `None` for a client or a service.
+    pub fn index_of(&self, name: &str) -> Option<usize> {
+        self.nodes().iter().position(|node| **node == *name)
+    }
+
     /// Returns the sender of the request being handled. Outside of a handler that is this node.
     pub fn sender(&self) -> &str {
         &self.sender
@@ -138,7 +143,7 @@ impl Context {
     }
 
     pub(crate) fn is_node(&self, name: &str) -> bool {
-        self.nodes().iter().any(|node| **node == *name)
+        self.index_of(name).is_some()
     }
 
     /// Sends a message without waiting for a reply. The network may lose it.

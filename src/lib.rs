@@ -56,7 +56,7 @@
 //!
 //! | Methods of [`Context`] | Purpose |
 //! |---|---|
-//! | [`id`], [`peers`], [`nodes`], [`sender`] | Identify this node, its cluster and a request's sender. |
+//! | [`id`], [`peers`], [`nodes`], [`index_of`], [`sender`] | Identify this node, its cluster and a request's sender. |
 //! | [`send`] | Send a message once. The network may lose it. |
 //! | [`call`] | Send a request, and wait for its reply. |
 //! | [`retry`] | Run an operation again after a transient error. A late reply still counts. |
@@ -238,6 +238,7 @@
 //! [`id`]: Context::id
 //! [`peers`]: Context::peers
 //! [`nodes`]: Context::nodes
+//! [`index_of`]: Context::index_of
 //! [`sender`]: Context::sender
 //! [`refuse_clients`]: Context::refuse_clients
 //! [`send`]: Context::send

@@ -57,10 +57,9 @@ impl Node for Chatter {
     }
 
     async fn background(&self, cx: &Context) {
-        let nodes = cx.nodes();
-        let own_index = nodes.iter().position(|node| **node == *cx.id());
-        let first_receiver = own_index.map_or(0, |own_index| own_index + 1);
-        let receivers: Vec<_> = nodes
+        let first_receiver = cx.index_of(cx.id()).map_or(0, |own_index| own_index + 1);
+        let receivers: Vec<_> = cx
+            .nodes()
             .iter()
             .cycle()
             .skip(first_receiver)

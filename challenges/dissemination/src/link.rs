@@ -237,7 +237,7 @@ pub(crate) struct Links<T: Item> {
 
 impl<T: Item> Links<T> {
     pub(crate) fn new(cx: &Context, log: Log<T>) -> Self {
-        let node = cx.nodes().iter().position(|node| **node == *cx.id());
+        let node = cx.index_of(cx.id());
         Self {
             cx: cx.clone(),
             origin: Origin {
@@ -262,7 +262,7 @@ impl<T: Item> Links<T> {
     }
 
     pub(crate) fn find_peer(&self, name: &str) -> Option<usize> {
-        let index = self.cx.nodes().iter().position(|node| **node == *name);
+        let index = self.cx.index_of(name);
         index.filter(|&index| index != self.origin.node)
     }
 

@@ -56,8 +56,9 @@ fn main() -> ExitCode {
     }
     let timing = Timing::of_lease(Duration::from_millis(arguments.lease));
     glomers::run(move |cx| {
-        let position = cx.nodes().iter().position(|node| **node == *cx.id());
-        let rate = position.and_then(|position| arguments.clock_rates.get(position));
+        let rate = cx
+            .index_of(cx.id())
+            .and_then(|index| arguments.clock_rates.get(index));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
         arguments.data_dir.apply(cx);
         arguments.strategy.node(cx, arguments.start, timing, clock)

@@ -60,7 +60,7 @@ pub(crate) struct Balancer {
 impl Balancer {
     /// Creates a balancer that has no jobs yet.
     pub(super) fn new(cx: &Context, policy: Box<dyn Policy>) -> Self {
-        let own_index = cx.nodes().iter().position(|node| **node == *cx.id());
+        let own_index = cx.index_of(cx.id());
         let peers = cx.nodes().iter().map(|_| Peer::default()).collect();
         Self {
             cx: cx.clone(),

@@ -83,9 +83,7 @@ impl Node for Jobs {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let balancer = &self.balancer;
         let sender_index = || {
-            cx.nodes()
-                .iter()
-                .position(|node| **node == *cx.sender())
+            cx.index_of(cx.sender())
                 .ok_or_else(|| Error::malformed_request("only nodes may send this request"))
         };
         let (from, outcome) = match request {

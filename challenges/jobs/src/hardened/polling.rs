@@ -39,12 +39,7 @@ impl Balancer {
     /// reply does not end the attempt.
     pub(crate) fn attempt_result(&self, outcome: &Outcome) -> Option<AttemptResult> {
         match outcome {
-            Outcome::Ran { worker, .. } => {
-                let nodes = self.cx.nodes().iter();
-                Some(AttemptResult::Ran(
-                    nodes.clone().position(|node| node == worker)?,
-                ))
-            }
+            Outcome::Ran { worker, .. } => self.cx.index_of(worker).map(AttemptResult::Ran),
             Outcome::Refused { withdrawn: true } => Some(AttemptResult::Withdrawn),
             Outcome::Refused { withdrawn: false } => Some(AttemptResult::Busy),
             // `Held` means that the job is still queued or running. `Alive` is the reply to a probe.

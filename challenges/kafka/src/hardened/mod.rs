@@ -193,9 +193,8 @@ impl Kafka {
         settings
             .check(nodes.len())
             .map_err(Error::malformed_request)?;
-        let own_index = nodes
-            .iter()
-            .position(|node| **node == *cx.id())
+        let own_index = cx
+            .index_of(cx.id())
             .expect("the node list contains this node");
         let mut broker = Broker::new(own_index, nodes.len(), settings);
         let is_single_node = nodes.len() == 1;
@@ -495,9 +494,7 @@ impl Node for Kafka {
 
 /// Returns the index of the node that sent the current message.
 fn sender_index(cx: &Context) -> Result<usize> {
-    cx.nodes()
-        .iter()
-        .position(|node| **node == *cx.sender())
+    cx.index_of(cx.sender())
         .ok_or_else(|| Error::abort("only brokers send this type of message"))
 }
 

@@ -63,10 +63,7 @@ impl<N: Node> Node for ObservedNode<N> {
 }
 
 pub(crate) fn node_index(cx: &Context) -> usize {
-    cx.nodes()
-        .iter()
-        .position(|node| **node == *cx.id())
-        .expect("a node is in the list")
+    cx.index_of(cx.id()).expect("a node is in the list")
 }
 
 /// Options for a cluster that runs the lease strategy.

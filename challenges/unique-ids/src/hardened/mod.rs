@@ -53,9 +53,7 @@ impl UniqueIds {
     /// Returns an error if this node is not among the first 65,536 nodes of the cluster.
     pub fn new(cx: &Context) -> Result<Self> {
         let node_index = cx
-            .nodes()
-            .iter()
-            .position(|node| **node == *cx.id())
+            .index_of(cx.id())
             .filter(|node_index| *node_index < 1 << NODE_BITS)
             .ok_or_else(|| {
                 Error::abort(format!("{} is not among the first 65,536 nodes", cx.id()))
