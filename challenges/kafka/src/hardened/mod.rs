@@ -4,18 +4,25 @@
 //!
 //! The lesson's second page, `challenges/kafka/FAILOVER.md`, builds the same design in one file, without a disk. Read that first.
 //!
-//! The diagram shows the path of a client's `send` request:
+//! # The path of a `send`
 //!
 //! ```text
 //! client ── send ──▶ any node ── batch ──▶ leader (appends to the journal) ── batches ──▶ all nodes
 //! ```
+//!
+//! 1. `handle` in this file passes the request to `send` in `handlers.rs`, which waits for the message's offset.
+//! 2. `submit` in `broker/clients.rs` queues the message for the leader of its key.
+//! 3. `flush_output` in `driver.rs` sends each batch when it is due, and `receive` passes it to the receiver's broker.
+//! 4. The leader appends the message in `on_forwarded_requests`, and the followers store it in `on_append_entries`. Both
+//!    are in `broker/incoming.rs`. If the first node is the leader, it appends the message without a batch.
+//! 5. Once the first node knows that the entry is committed, `reply_to_clients` in `broker/mod.rs` wakes `send`.
 //!
 //! # Where each idea lives
 //!
 //! | idea | what happens | where |
 //! |---|---|---|
 //! | replication | The leader commits what all in-sync replicas have. | `raise_high_water_mark` in `shard/leader.rs` |
-//! | durability | The node stores its changes, which the runtime syncs before any message leaves. | `flush_output` in this file |
+//! | durability | The node stores its changes, which the runtime syncs before any message leaves. | `flush_output` in `driver.rs` |
 //! | restart | The node gets a new incarnation, and is a follower with its stored journals. | `replay` in `shard/durable.rs` |
 //! | lost disk | The node is a new member. | `register` in `registration/mod.rs` |
 //! | | Its peers send it everything again. | `on_new_incarnation` in `broker/incoming.rs` |
@@ -62,6 +69,8 @@
 //!
 //! # Reading order
 //!
+//! After the path of a `send`, read the modules from the bottom up:
+//!
 //! 1. `leadership` and `placement`: the leader and the in-sync replicas of each shard, and their initial assignment;
 //! 2. `journal` and `requests`: the entries of a shard, and the requests that are waiting to be committed;
 //! 3. `wire`: the format of messages between nodes;
@@ -69,10 +78,12 @@
 //! 5. `link`, `window` and `congestion`: batching, round trips, and the limits on data in flight;
 //! 6. `broker`: the state machine that combines one node's shards with its links to other nodes;
 //! 7. `records`, `witness` and `registration`: what a node stores, and how it learns who it is;
-//! 8. this file: the node's I/O.
+//! 8. `handlers`, `driver` and `startup`: the node's I/O.
 
 pub(crate) mod broker;
 mod congestion;
+mod driver;
+mod handlers;
 pub(crate) mod journal;
 pub(crate) mod leadership;
 pub(crate) mod link;
@@ -82,6 +93,7 @@ pub(crate) mod registration;
 pub(crate) mod requests;
 pub(crate) mod settings;
 pub(crate) mod shard;
+mod startup;
 mod throttle;
 pub(crate) mod window;
 pub(crate) mod wire;
@@ -89,34 +101,18 @@ mod witness;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::pin::pin;
 use std::rc::Rc;
 
 use glomers::ExactJson;
 use glomers::prelude::*;
-use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use tokio::sync::Notify;
+use tokio::time::Instant;
 
-use crate::Settings;
 use crate::hardened::broker::Broker;
-use crate::hardened::journal::Payload;
-use crate::hardened::records::Record;
-use crate::hardened::registration::{Registrar, Registration};
+use crate::hardened::registration::Registrar;
 use crate::hardened::throttle::Throttle;
 use crate::hardened::wire::Batch;
 use crate::hardened::witness::Testimony;
-
-/// How long a write waits for the key's leader to become reachable. After that, the write is withdrawn.
-const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
-
-/// How long a write waits to be committed. After that, the node reports the outcome as unknown. The clients' own
-/// timeout is slightly longer.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
-
-/// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
-/// new incarnation number.
-const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A request from a client or from another node.
 #[derive(Deserialize)]
@@ -186,268 +182,6 @@ pub(crate) struct Kafka {
     report_throttle: RefCell<Throttle>,
 }
 
-impl Kafka {
-    /// Creates a node with the journals on its disk.
-    pub(crate) fn open(cx: &Context, settings: Settings) -> Result<Self> {
-        let nodes = cx.nodes();
-        settings
-            .check(nodes.len())
-            .map_err(Error::malformed_request)?;
-        let own_index = cx
-            .index_of(cx.id())
-            .expect("the node list contains this node");
-        let mut broker = Broker::new(own_index, nodes.len(), settings);
-        let is_single_node = nodes.len() == 1;
-        let registrar = records::recover(cx, &mut broker)?;
-        let node = Self {
-            broker: RefCell::new(broker),
-            registrar,
-            change_count: Cell::new(0),
-            start_signal: Notify::new(),
-            timer_signal: Notify::new(),
-            timer_deadline: Cell::new(None),
-            proposal_signal: Notify::new(),
-            report_throttle: RefCell::new(Throttle::new(Instant::now())),
-        };
-        if is_single_node {
-            // Without peers, the disk alone can number the incarnations.
-            node.start_broker(node.registrar.next_on_disk(), cx);
-        }
-        Ok(node)
-    }
-
-    async fn send(&self, key: Rc<str>, msg: ExactJson, cx: &Context) -> Result<Reply> {
-        let offsets = self.write(vec![(key, Payload::Msg(msg))], cx).await?;
-        Ok(Reply::SendOk { offset: offsets[0] })
-    }
-
-    async fn poll(&self, offsets: &BTreeMap<Rc<str>, u64>) -> Result<Reply> {
-        timeout(LEADER_WAIT_TIMEOUT, self.registrar.wait_for_own_disk())
-            .await
-            .map_err(|_| {
-                Error::temporarily_unavailable(
-                    "this node has just started, and does not know yet whether its data is from this cluster",
-                )
-            })?;
-        let msgs = self.broker.borrow().poll(offsets);
-        Ok(Reply::PollOk { msgs })
-    }
-
-    async fn commit_offsets(&self, offsets: BTreeMap<Rc<str>, u64>, cx: &Context) -> Result<Reply> {
-        // An offset that is not above the committed one changes nothing, so it needs no entry. Until the broker has
-        // started, its offsets may be those of another cluster.
-        let entries = offsets
-            .into_iter()
-            .filter(|(key, offset)| {
-                let broker = self.broker.borrow();
-                !broker.is_started() || broker.committed_offset(key) < Some(*offset)
-            })
-            .map(|(key, offset)| (key, Payload::Consumed(offset)))
-            .collect();
-        // The error is never definite, because other shards may have stored their keys. Besides, Maelstrom's client
-        // would go on after a definite error, and skip the messages that it has just polled.
-        self.write(entries, cx)
-            .await
-            .map_err(|_| Error::timeout("too few replicas answer; some offsets may be stored"))?;
-        Ok(Reply::CommitOffsetsOk)
-    }
-
-    /// A restarted node first catches up with the keys' shards, because a consumer that is given no offset, or an old one,
-    /// processes messages again.
-    async fn list_committed_offsets(&self, keys: Vec<Rc<str>>, cx: &Context) -> Result<Reply> {
-        let unavailable = || {
-            Error::temporarily_unavailable(
-                "this node has just started, and may lack offsets that were committed",
-            )
-        };
-        timeout(LEADER_WAIT_TIMEOUT, self.wait_for_start())
-            .await
-            .map_err(|_| unavailable())?;
-        let unconfirmed = self.broker.borrow().keys_of_unconfirmed_shards(&keys);
-        if !unconfirmed.is_empty() {
-            let barriers = unconfirmed.into_iter().map(|key| (key, Payload::Barrier));
-            self.write(barriers.collect(), cx)
-                .await
-                .map_err(|_| unavailable())?;
-        }
-        let broker = self.broker.borrow();
-        let offsets = keys
-            .into_iter()
-            .filter_map(|key| broker.committed_offset(&key).map(|offset| (key, offset)))
-            .collect();
-        Ok(Reply::ListCommittedOffsetsOk { offsets })
-    }
-
-    /// Appends entries to the journals of their keys, and returns their offsets once all are committed. A definite
-    /// error means that at least one entry was not stored.
-    async fn write(&self, entries: Vec<(Rc<str>, Payload)>, cx: &Context) -> Result<Vec<u64>> {
-        let now = Instant::now();
-        let (tickets, receivers): (Vec<_>, Vec<_>) = self.update_broker(cx, |broker| {
-            entries
-                .into_iter()
-                .map(|(key, payload)| broker.submit(key, payload, now))
-                .unzip()
-        });
-        let mut offsets = pin!(receive_all(receivers));
-        if let Ok(result) = timeout(LEADER_WAIT_TIMEOUT, &mut offsets).await {
-            return result;
-        }
-        // Withdraw the entries that have not been passed to their leader yet. If there are none, all may still be
-        // committed, so keep waiting.
-        let mut is_withdrawn = false;
-        for ticket in tickets {
-            is_withdrawn |= self.broker.borrow_mut().withdraw(ticket);
-        }
-        if is_withdrawn {
-            let text = "the key's leader or its replicas cannot be reached; nothing was stored";
-            return Err(Error::temporarily_unavailable(text));
-        }
-        timeout_at(now + WRITE_TIMEOUT, offsets)
-            .await
-            .map_err(|_| Error::timeout("sent to replicas that do not answer"))?
-    }
-
-    /// Lets a handler change the broker, and sends the resulting output.
-    ///
-    /// Stops the node if the broker panics, because one of its invariants is then broken. The runtime does that only
-    /// for the background task. After a handler's panic, it would let the node go on acknowledging writes.
-    fn update_broker<T>(&self, cx: &Context, update: impl FnOnce(&mut Broker) -> T) -> T {
-        let outcome = catch_unwind(AssertUnwindSafe(|| {
-            let result = update(&mut self.broker.borrow_mut());
-            self.flush_output(cx);
-            result
-        }));
-        outcome.unwrap_or_else(|panic| {
-            let text = format!("a message from {} revealed a broken invariant", cx.sender());
-            cx.fail(Error::crash(text));
-            // The runtime logs the panic's message.
-            resume_unwind(panic)
-        })
-    }
-
-    /// Stores the broker's changes, and sends every batch that is due. Also wakes the timer task and the proposal task
-    /// if they have new work.
-    fn flush_output(&self, cx: &Context) {
-        let mut broker = self.broker.borrow_mut();
-        let now = Instant::now();
-        for change in broker.take_changes() {
-            cx.store(&Record::Shard(change));
-            self.change_count.update(|count| count + 1);
-        }
-        for (node, mut batch) in broker.take_due_batches(now) {
-            if !self.registrar.may_talk_to(node) {
-                continue;
-            }
-            // If the test harness is visualizing this run, it labels the batch with the text in the field `word`.
-            batch.word = cx.is_watched().then(|| batch.describe());
-            batch.disk = Some((self.registrar.disk_id(), self.change_count.get()));
-            cx.send(&cx.nodes()[node], &Message::Batch(&batch));
-        }
-        for event in broker.take_events() {
-            cx.log(&event.describe(cx.nodes()));
-        }
-        if broker.has_proposal() {
-            self.proposal_signal.notify_one();
-        }
-        // A node without peers runs no timer that would make up for a skipped report.
-        if cx.peers().is_empty() || self.report_throttle.borrow_mut().take_token(now) {
-            cx.show(|| broker.display_state(cx.nodes()));
-        }
-        let wake_at = broker.wake_at();
-        if self.timer_deadline.get().is_some_and(|at| wake_at < at) {
-            self.timer_signal.notify_one();
-        }
-    }
-
-    /// Registers this incarnation and starts the broker.
-    async fn start(&self, cx: &Context) {
-        let records = self.broker.borrow().records();
-        // With fewer peers, this node could commit nothing anyway. More may be down for good.
-        let min_witnesses = self.broker.borrow().min_in_sync() - 1;
-        let registration = loop {
-            match self.registrar.register(cx, &records, min_witnesses).await {
-                Ok(registration) => break registration,
-                Err(e) => cx.log(&format!("lin-kv cannot register this incarnation: {e}")),
-            }
-            sleep(REGISTRATION_RETRY_DELAY).await;
-        };
-        self.start_broker(registration, cx);
-    }
-
-    fn start_broker(&self, registration: Registration, cx: &Context) {
-        cx.store(&Record::Registration(registration));
-        self.broker.borrow_mut().start(registration, Instant::now());
-        self.start_signal.notify_waiters();
-        self.flush_output(cx);
-    }
-
-    async fn wait_for_start(&self) {
-        // No other task can run between the check and the start of the wait, so the notification cannot be missed.
-        if !self.broker.borrow().is_started() {
-            self.start_signal.notified().await;
-        }
-    }
-
-    /// Fires the broker's timers.
-    async fn run_timers(&self, cx: &Context) {
-        loop {
-            let wake_at = self.broker.borrow().wake_at();
-            self.timer_deadline.set(Some(wake_at));
-            tokio::select! {
-                biased;
-                () = sleep_until(wake_at) => {}
-                () = self.timer_signal.notified() => {}
-            }
-            self.timer_deadline.set(None);
-            self.broker.borrow_mut().handle_timers(Instant::now());
-            self.flush_output(cx);
-        }
-    }
-
-    /// Submits the broker's proposals to lin-kv, one at a time.
-    async fn run_proposals(&self, cx: &Context) {
-        loop {
-            self.proposal_signal.notified().await;
-            loop {
-                let Some(proposal) = self.broker.borrow_mut().take_proposal() else {
-                    break;
-                };
-                let outcome = leadership::propose(cx, &proposal).await;
-                let mut broker = self.broker.borrow_mut();
-                let now = Instant::now();
-                match outcome {
-                    Ok(leadership) => broker.on_proposal_decided(&proposal, leadership, now),
-                    Err(e) => {
-                        let shard = proposal.shard;
-                        cx.log(&format!("lin-kv cannot change shard {shard}: {e}"));
-                        broker.on_proposal_failed(&proposal, now);
-                    }
-                }
-                drop(broker);
-                self.flush_output(cx);
-            }
-        }
-    }
-
-    async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
-        // A node with an old disk may wait for a long time, in which the sender may be given another directory.
-        if self.registrar.has_new_disk() {
-            self.wait_for_start().await;
-        }
-        let sender = sender_index(cx)?;
-        if !self.broker.borrow().is_started() || !self.registrar.may_talk_to(sender) {
-            return Ok(());
-        }
-        if let Some(mark) = batch.disk_mark()
-            && self.registrar.remember(sender, mark)
-        {
-            cx.store(&Record::Peer(sender, mark));
-        }
-        self.update_broker(cx, |broker| broker.receive(sender, batch, Instant::now()));
-        Ok(())
-    }
-}
-
 impl Node for Kafka {
     type Request = Request;
     /// A batch from another node gets no reply (`None`), because the acknowledgement is piggybacked on the next batch
@@ -496,16 +230,4 @@ impl Node for Kafka {
 fn sender_index(cx: &Context) -> Result<usize> {
     cx.index_of(cx.sender())
         .ok_or_else(|| Error::abort("only brokers send this type of message"))
-}
-
-/// Waits for the offsets of several requests.
-async fn receive_all(receivers: Vec<oneshot::Receiver<u64>>) -> Result<Vec<u64>> {
-    let mut offsets = Vec::new();
-    for receiver in receivers {
-        let offset = receiver
-            .await
-            .map_err(|_| Error::crash("the request was dropped"))?;
-        offsets.push(offset);
-    }
-    Ok(offsets)
 }
