@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rand::SeedableRng;
-use rand::rand_core::{Infallible, TryRng};
+use rand::rand_core::TryRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 
@@ -222,17 +222,17 @@ impl fmt::Debug for Context {
 pub struct Random<'a>(&'a RefCell<ChaCha8Rng>);
 
 impl TryRng for Random<'_> {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+    fn try_next_u32(&mut self) -> Result<u32, !> {
         self.0.borrow_mut().try_next_u32()
     }
 
-    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+    fn try_next_u64(&mut self) -> Result<u64, !> {
         self.0.borrow_mut().try_next_u64()
     }
 
-    fn try_fill_bytes(&mut self, dst: &mut [u8]) -> Result<(), Infallible> {
+    fn try_fill_bytes(&mut self, dst: &mut [u8]) -> Result<(), !> {
         self.0.borrow_mut().try_fill_bytes(dst)
     }
 }

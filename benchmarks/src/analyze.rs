@@ -215,7 +215,7 @@ fn measure_kind(
             "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak_mib:>9.0}{}",
             kind.name,
             median_of(|cost| cost.scalar_count),
-            slope.map_or(String::new(), |slope| format!("{slope:.2}")),
+            slope.map_or_default(|slope| format!("{slope:.2}")),
             median_of(|cost| cost.history_mib),
             if misses_goal { "  MISSED" } else { "" },
         );

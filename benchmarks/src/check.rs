@@ -58,13 +58,13 @@ const fn list_append_row(name: &'static str, history_spec: &'static str) -> Row 
         history_spec,
         other_checkers: &["adya"],
         is_valid: true,
-        timeout: Duration::from_secs(60),
+        timeout: Duration::from_mins(1),
     }
 }
 
 const fn with_one_minute_timeout(row: Row) -> Row {
     Row {
-        timeout: Duration::from_secs(60),
+        timeout: Duration::from_mins(1),
         ..row
     }
 }

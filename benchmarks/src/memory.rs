@@ -209,7 +209,7 @@ impl Node for Caller {
             let task_cx = cx.clone();
             cx.spawn(async move {
                 let request = json!({"type": "question"});
-                let hour = Duration::from_secs(3600);
+                let hour = Duration::from_hours(1);
                 let reply = task_cx.call_within::<Value>(hour, "n2", &request).await;
                 task_cx.log(&format!("unexpected reply: {reply:?}"));
             });

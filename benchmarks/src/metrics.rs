@@ -60,9 +60,8 @@ impl Table {
             let value = format_number(value);
             self.add_miss(format!("{}: {value} {unit}, goal {goal}", label.trim()));
         }
-        let (min, max) = min_and_max.map_or_else(Default::default, |(min, max)| {
-            (format_number(min), format_number(max))
-        });
+        let (min, max) =
+            min_and_max.map_or_default(|(min, max)| (format_number(min), format_number(max)));
         println!(
             "{label:<58} {:>12} {min:>12} {max:>12}  {unit:<11} {goal}{verdict}",
             format_number(value)

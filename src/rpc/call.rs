@@ -255,7 +255,7 @@ impl Calls {
     }
 
     fn count_late_reply(&self) {
-        self.late_replies.set(self.late_replies.get() + 1);
+        self.late_replies.update(|count| count + 1);
     }
 }
 

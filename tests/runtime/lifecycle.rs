@@ -25,7 +25,7 @@ enum Request {
 async fn tick(ticks: &Cell<u32>, cx: &Context) {
     loop {
         sleep(ms(100)).await;
-        ticks.set(ticks.get() + 1);
+        ticks.update(|count| count + 1);
         cx.send("n2", &json!({"type": "tick"}));
     }
 }
@@ -207,7 +207,7 @@ fn no_handler_starts_or_resumes_after_the_node_has_failed() {
             if after_ms > 0 {
                 cx.sleep(ms(after_ms)).await;
             }
-            self.0.set(self.0.get() + 1);
+            self.0.update(|count| count + 1);
             cx.fail(Error::crash("the disk failed"));
             Ok(())
         }
@@ -320,7 +320,7 @@ fn timers_fire_during_a_flood_of_input() {
         type Request = Request;
         type Reply = ();
         async fn handle(&self, Request::Work: Request, _: &Context) -> Result<()> {
-            self.handled.set(self.handled.get() + 1);
+            self.handled.update(|count| count + 1);
             Ok(())
         }
         async fn background(&self, _: &Context) {

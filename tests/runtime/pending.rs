@@ -9,7 +9,7 @@ use glomers::sync::{Mutex, Notify, RwLock, Semaphore, mpsc, oneshot};
 
 use crate::rig::{Rig, in_virtual_time};
 
-const HOUR: Duration = Duration::from_secs(3600);
+const HOUR: Duration = Duration::from_hours(1);
 
 /// A node that waits in the way that the type of a request names.
 #[derive(Default)]

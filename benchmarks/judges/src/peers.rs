@@ -81,7 +81,7 @@ pub fn porcupine_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<
         metadata: Some(call.key),
     };
     let operations: Vec<_> = calls.iter().map(to_operation).collect();
-    move || match porcupine_rs::check_operations_timeout(&operations, Duration::from_secs(3600)) {
+    move || match porcupine_rs::check_operations_timeout(&operations, Duration::from_hours(1)) {
         CheckResult::Ok => Some(true),
         CheckResult::Illegal => Some(false),
         CheckResult::Unknown => None,

@@ -65,7 +65,7 @@ impl Logs {
     fn poll(&mut self, client: usize) -> Value {
         let mut records_by_key = Vec::new();
         for (key, next_offset) in &mut self.positions[client] {
-            let log = self.logs.get(key).map_or(&[][..], |log| log);
+            let log = self.logs.get(key).map_or_default(Vec::as_slice);
             let end = log.len().min(*next_offset + POLL_LIMIT);
             if *next_offset < end {
                 let pairs = (*next_offset..end)

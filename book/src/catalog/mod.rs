@@ -175,10 +175,7 @@ fn steps_from_enum<S: ValueEnum + Copy + 'static>(
 fn variants<S: ValueEnum + Copy + 'static>() -> impl Iterator<Item = (S, String, String)> {
     S::value_variants().iter().filter_map(|&strategy| {
         let value = strategy.to_possible_value()?;
-        let summary = value
-            .get_help()
-            .map(ToString::to_string)
-            .unwrap_or_default();
+        let summary = value.get_help().map_or_default(ToString::to_string);
         Some((strategy, value.get_name().to_owned(), summary))
     })
 }

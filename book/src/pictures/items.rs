@@ -53,8 +53,8 @@ fn declares(line: &str, name: &str) -> bool {
     let code = line.split("//").next().unwrap_or_default();
     let words: Vec<&str> = words(code).collect();
     words
-        .windows(2)
-        .any(|pair| KEYWORDS.contains(&pair[0]) && pair[1] == name)
+        .array_windows()
+        .any(|[keyword, word]| KEYWORDS.contains(keyword) && *word == name)
 }
 
 /// Returns whether the last line in `lines` is inside an `impl` block whose header names `owner`.

@@ -216,7 +216,7 @@ impl Pacer {
 
     pub(crate) fn round_trip(&self) -> Duration {
         self.network()
-            .map_or(Duration::ZERO, |network| network.slowest.into())
+            .map_or_default(|network| network.slowest.into())
     }
 
     fn network(&self) -> Option<Network> {
@@ -310,7 +310,7 @@ impl RoundTrips {
 
     /// Returns how much later than expected a message may arrive.
     pub(crate) fn tolerance(&self) -> Duration {
-        SLACK + self.network().map_or(Duration::ZERO, Network::spread)
+        SLACK + self.network().map_or_default(Network::spread)
     }
 }
 

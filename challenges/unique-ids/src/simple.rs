@@ -30,7 +30,7 @@ impl MyNode {
 
     /// Returns a new ID. For example, node n0 returns n0-1, n0-2, n0-3 and so on.
     pub fn next_id(&self, cx: &Context) -> String {
-        self.count.set(self.count.get() + 1);
+        self.count.update(|count| count + 1);
         format!("{}-{}", cx.id(), self.count.get())
     }
 }

@@ -22,10 +22,10 @@ const REPLACEMENT_SUFFIX: &str = ".replacement";
 
 /// A directory without a running node counts as abandoned at this age. It must exceed the time for
 /// which a test leaves a node dead. With more, directories would pile up for longer.
-pub(super) const MAX_AGE: Duration = Duration::from_secs(3600);
+pub(super) const MAX_AGE: Duration = Duration::from_hours(1);
 
 /// How often a running node renews its directory. A killed node's is at most this old.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
+const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The directory of this node in the current test.
 #[derive(Debug)]

@@ -1,5 +1,6 @@
 //! Tests the search for a temporary directory in virtual time, and the removal of old directories.
 
+use std::assert_matches;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -222,7 +223,7 @@ fn ended_input_passes_on_all_requests_and_leaves_nothing() {
     ] {
         let harness = Harness::new(FOREVER);
         let start = harness.start(1, &[line("c1", read_request())], input_ms);
-        assert!(matches!(start.outcome, Err(Interruption::EndOfInput)));
+        assert_matches!(start.outcome, Err(Interruption::EndOfInput));
         assert_eq!(start.sent, expected);
         assert_eq!(start.passed_on, [read_request()]);
         assert_eq!(harness.dirs().len(), 0);
@@ -234,10 +235,7 @@ fn restart_whose_input_ends_does_not_pass_for_an_empty_node() {
     let harness = Harness::new(200);
     harness.find(1);
     let outcome = harness.start(2, &[line("c1", read_request())], 300).outcome;
-    assert!(
-        matches!(outcome, Err(Interruption::Failed(_))),
-        "{outcome:?}"
-    );
+    assert_matches!(outcome, Err(Interruption::Failed(_)));
 }
 
 #[test]
@@ -260,10 +258,7 @@ fn token_that_is_a_path_is_refused() {
         *token = json!(format!("{}/..", token.as_str().unwrap()));
     }
     let outcome = harness.start(2, &[], FOREVER).outcome;
-    assert!(
-        matches!(outcome, Err(Interruption::Failed(_))),
-        "{outcome:?}"
-    );
+    assert_matches!(outcome, Err(Interruption::Failed(_)));
     assert_eq!(harness.dirs(), [dir]);
 }
 

@@ -75,7 +75,7 @@ impl DiskLoss {
             && self.has_victim_started.replace(true)
             && (self.lost_disks.get() == 0 || cx.rng().random_bool(0.5))
         {
-            self.lost_disks.set(self.lost_disks.get() + 1);
+            self.lost_disks.update(|count| count + 1);
         }
         cx.set_disk(disks.open(&self.disk_name(cx), &mut cx.rng()));
         if !self.has_start_modes {

@@ -57,7 +57,7 @@ fn run_with_foreign_value(strategy: Strategy, key: &str, request: Value) -> Resu
         .start_paused(true)
         .build_local(Default::default())
         .unwrap()
-        .block_on(async { timeout(Duration::from_secs(60), reply_or_error).await })
+        .block_on(async { timeout(Duration::from_mins(1), reply_or_error).await })
         .expect("the node neither replies nor stops")
 }
 

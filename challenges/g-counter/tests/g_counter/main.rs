@@ -17,6 +17,7 @@ mod simple;
 mod steps;
 mod swarm;
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -231,10 +232,7 @@ fn retried_write_is_applied_once() {
         print_metrics(&run);
         run.assert_safe();
         let status = run.recovery().status;
-        assert!(matches!(
-            status,
-            RecoveryStatus::Recovered | RecoveryStatus::Slow
-        ));
+        assert_matches!(status, RecoveryStatus::Recovered | RecoveryStatus::Slow);
         let events = run.journal().events().iter();
         let mut distinct_writes = BTreeSet::new();
         let mut retry_count = 0;

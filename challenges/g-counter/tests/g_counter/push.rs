@@ -1,5 +1,6 @@
 //! Tests the promises of `Strategy::Push`, the counter with fresh reads.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use eddy_harness::nemesis::{Fault, Kill, Partition, Pause};
@@ -120,7 +121,7 @@ fn acknowledged_adds_survive_kills_among_other_faults() {
             .run(load().time_limit(secs(10)).concurrency(12));
         run.assert_valid();
         let counts = (run.kills(), run.pauses(), run.net().lost);
-        assert!(matches!(counts, (11.., 1.., 1..)), "{counts:?}");
+        assert_matches!(counts, (11.., 1.., 1..));
     });
 }
 

@@ -27,7 +27,7 @@ pub(crate) fn median_latencies(run: &Run) -> [Duration; 3] {
     let last_miss_times = find_last_misses(run);
     let latencies = successful_ops(run, "add").map(|(add, ack)| {
         let last_miss = last_miss_times.get(&int_value(&ack.value)).copied();
-        let stable_latency = last_miss.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
+        let stable_latency = last_miss.map_or_default(|at| at.saturating_sub(ack.time));
         let lower_bound = partitions.earliest_full_delivery(node_of(add), ack.time) - ack.time;
         [
             stable_latency,

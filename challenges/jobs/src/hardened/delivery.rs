@@ -26,7 +26,7 @@ const FORWARDED_QUERY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The timeout of a `run` request, which asks another node to run a job. The timeout is effectively infinite, because
 /// [`poll_job_status`] decides when to give up on the request.
-const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
+const CALL_TIMEOUT: Duration = Duration::from_hours(1);
 
 impl Refusal {
     pub(crate) fn outcome(self) -> Outcome {
@@ -116,7 +116,7 @@ fn last_attempt_in_round(attempt: Attempt) -> Attempt {
 fn expected_reply_time(balancer: &Balancer, job: &Job, target: usize, now: Instant) -> Duration {
     let workers = balancer.candidates(now);
     let worker = workers.iter().find(|worker| worker.position == target);
-    worker.map_or(Duration::ZERO, |worker| {
+    worker.map_or_default(|worker| {
         worker.earliest_start(now) - now + worker.service_time(job.units) + worker.one_way
     })
 }

@@ -10,7 +10,7 @@ use crate::hardened::message::JobId;
 
 /// How long a node remembers that a job finished, or that an attempt to run it was canceled. If a request to run the
 /// job is delayed for longer than this, the job can run twice. A longer retention costs more memory.
-const RETENTION: Duration = Duration::from_secs(300);
+const RETENTION: Duration = Duration::from_mins(5);
 
 /// A map from jobs to values. Each value is kept for at least [`RETENTION`] after its insertion.
 #[derive(Default)]

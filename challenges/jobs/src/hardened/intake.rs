@@ -139,8 +139,6 @@ impl Intake {
     /// Removes an open job and returns its waiters.
     pub(super) fn remove_job(&mut self, id: &JobId) -> Vec<oneshot::Sender<WorkerIndex>> {
         let open_job = self.open_jobs.remove(id);
-        open_job
-            .map(|open_job| open_job.waiters)
-            .unwrap_or_default()
+        open_job.map_or_default(|open_job| open_job.waiters)
     }
 }

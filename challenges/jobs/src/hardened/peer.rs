@@ -34,7 +34,7 @@ pub(crate) struct DecayingCount {
 impl DecayingCount {
     /// Returns the count. The weight of an event halves every second.
     pub(super) fn count(&self, now: Instant) -> f64 {
-        let age = self.updated_at.map_or(Duration::ZERO, |at| now - at);
+        let age = self.updated_at.map_or_default(|at| now - at);
         self.count * decay_factor(age)
     }
 
@@ -217,7 +217,7 @@ impl Peer {
         self.peak_response_time = if elapsed > self.peak_response_time {
             elapsed
         } else {
-            let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
+            let age = self.last_response_at.map_or_default(|at| now - at);
             let weight = decay_factor(age);
             self.peak_response_time.mul_f64(weight) + elapsed.mul_f64(1.0 - weight)
         };
@@ -227,7 +227,7 @@ impl Peer {
     /// Returns the moving average of the response times. The result decays toward zero while no responses arrive, so
     /// that a peer that was once slow is eventually tried again.
     pub(super) fn decayed_response_time(&self, now: Instant) -> Duration {
-        let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
+        let age = self.last_response_at.map_or_default(|at| now - at);
         self.peak_response_time.mul_f64(decay_factor(age))
     }
 }

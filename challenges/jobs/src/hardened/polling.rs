@@ -2,6 +2,7 @@
 //!
 //! An *attempt* is one try at running a job on a particular node. A job is *overdue* if that node's reply is late.
 
+use std::mem::DropGuard;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -48,27 +49,6 @@ impl Balancer {
     }
 }
 
-/// A guard that marks a node as having an overdue job. Dropping the guard removes the mark. The `usize` is the node's
-/// index.
-struct OverdueGuard<'a>(&'a Balancer, usize);
-
-impl<'a> OverdueGuard<'a> {
-    fn new(balancer: &'a Balancer, node: usize) -> Self {
-        balancer.peers.borrow_mut()[node]
-            .health
-            .update_overdue_count(true);
-        Self(balancer, node)
-    }
-}
-
-impl Drop for OverdueGuard<'_> {
-    fn drop(&mut self) {
-        self.0.peers.borrow_mut()[self.1]
-            .health
-            .update_overdue_count(false);
-    }
-}
-
 /// Waits until `query_at`, and then asks `node` for the status of a job. Keeps polling while the job is queued or
 /// running on that node. After a query times out, the next query also tries to withdraw the job from the node's queue.
 pub(crate) async fn poll_job_status(
@@ -78,6 +58,11 @@ pub(crate) async fn poll_job_status(
     node: usize,
     mut query_at: Instant,
 ) -> AttemptResult {
+    let set_overdue = |is_overdue| {
+        balancer.peers.borrow_mut()[node]
+            .health
+            .update_overdue_count(is_overdue);
+    };
     loop {
         sleep_until(query_at).await;
         if Instant::now() > query_at + PAUSE_THRESHOLD {
@@ -86,7 +71,8 @@ pub(crate) async fn poll_job_status(
             query_at = Instant::now() + PAUSE_THRESHOLD;
             continue;
         }
-        let _guard = OverdueGuard::new(balancer, node);
+        set_overdue(true);
+        let _guard = DropGuard::new((), |()| set_overdue(false));
         let mut timeout_count = 0;
         let time_left = loop {
             match query_job_status(balancer, job, attempt, node, timeout_count > 0).await {

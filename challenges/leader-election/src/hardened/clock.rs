@@ -29,7 +29,7 @@ impl Clock {
     /// Sleeps until this clock reaches `deadline`, but for at most one hour. A caller with a later deadline must sleep
     /// again.
     pub(super) async fn sleep_until(&self, deadline: Duration) {
-        let deadline = deadline.min(self.now() + Duration::from_secs(3600));
+        let deadline = deadline.min(self.now() + Duration::from_hours(1));
         // Add 1 µs to make up for rounding, so that the clock has reached `deadline` when the sleep ends.
         let real_time = deadline.div_f64(self.rate) + Duration::from_micros(1);
         sleep_until(self.start + real_time).await;

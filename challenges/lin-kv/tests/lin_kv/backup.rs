@@ -21,7 +21,7 @@ fn restored_follower_does_not_reuse_the_ids_of_its_commands() {
         let backup = Rc::new(RefCell::new(Vec::new()));
         let make_node = move |cx: &Context| {
             if cx.id() == "n2" {
-                starts.set(starts.get() + 1);
+                starts.update(|count| count + 1);
                 match starts.get() {
                     2 => disks.damage("n2", |bytes| backup.borrow_mut().clone_from(bytes)),
                     3 => disks.damage("n2", |bytes| *bytes = backup.take()),

@@ -1,5 +1,6 @@
 //! Tests that nodes persist the right data at the right time. The `raft` crate has the tests for disk failures.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use eddy_harness::nemesis::{Fault, Kill, Target};
@@ -67,10 +68,7 @@ fn slow_disks_do_not_depose_the_leader() {
             run.assert_safe();
             // The workload's clients give up after a second, but those of the recovery check wait.
             let status = run.recovery().status;
-            assert!(matches!(
-                status,
-                RecoveryStatus::Recovered | RecoveryStatus::Slow
-            ));
+            assert_matches!(status, RecoveryStatus::Recovered | RecoveryStatus::Slow);
             let is_pre_vote = |event: &&Event| format!("{event:?}").contains("pre_vote");
             let events = run.journal().events();
             let mut pre_votes = events.iter().filter(is_pre_vote);

@@ -5,6 +5,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::mem::DropGuard;
 
 use glomers::prelude::*;
 use rand::RngExt;
@@ -75,10 +76,9 @@ impl PendingRequests {
         self.last_id.set(id);
         let (sender, receiver) = oneshot::channel();
         self.reply_senders.borrow_mut().insert(id, sender);
-        let _guard = PendingGuard {
-            pending_requests: self,
-            id,
-        };
+        let _guard = DropGuard::new(id, |id| {
+            self.reply_senders.borrow_mut().remove(&id);
+        });
         self.add_to_batch(node, |message| message.requests.push((id, shard, request)));
         match timeout_at(deadline, receiver).await {
             Ok(Ok(ShardReply::Failed)) => {
@@ -97,21 +97,6 @@ impl PendingRequests {
         }
         append(outbox.entry(node.clone()).or_default());
         self.outbox_changed.notify_one();
-    }
-}
-
-/// A guard for a pending request. Dropping the guard unregisters the request.
-struct PendingGuard<'a> {
-    pending_requests: &'a PendingRequests,
-    id: RequestId,
-}
-
-impl Drop for PendingGuard<'_> {
-    fn drop(&mut self) {
-        self.pending_requests
-            .reply_senders
-            .borrow_mut()
-            .remove(&self.id);
     }
 }
 

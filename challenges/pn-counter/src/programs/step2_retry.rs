@@ -61,7 +61,7 @@ impl MyNode {
 
     /// Adds to this node's replica.
     fn add(&self, delta: i64) {
-        self.value.set(self.value.get() + i128::from(delta));
+        self.value.update(|value| value + i128::from(delta));
     }
 
     /// Sends a client's change to all other nodes. `deliver` retries until it gets a reply.

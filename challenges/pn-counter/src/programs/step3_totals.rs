@@ -79,7 +79,7 @@ impl MyNode {
 
     /// Adds to this node's own total.
     fn add(&self, delta: i64) {
-        self.own_total.set(self.own_total.get() + i128::from(delta));
+        self.own_total.update(|total| total + i128::from(delta));
     }
 
     /// Returns the value of the counter.

@@ -48,7 +48,7 @@ const MAX_PENDING_REQUESTS: usize = 10_000;
 const SLOW_LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
-const MAX_SLEEP: Duration = Duration::from_secs(3600);
+const MAX_SLEEP: Duration = Duration::from_hours(1);
 
 /// The reason why a replica stops after a panic in its server.
 const BROKEN_INVARIANT: &str = "a message from another replica revealed a broken invariant";

@@ -19,7 +19,7 @@ impl Command for Op {
 const TICK: Duration = Duration::from_millis(50);
 
 /// A duration that exceeds every election timeout.
-const LONG_PAUSE: Duration = Duration::from_secs(60);
+const LONG_PAUSE: Duration = Duration::from_mins(1);
 
 /// Three servers on a network without latency.
 struct Cluster {

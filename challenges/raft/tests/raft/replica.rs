@@ -146,11 +146,11 @@ fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
             disk: node_disks.open(cx.id(), &mut cx.rng()),
             syncs_left: Rc::new(Cell::new(u32::MAX)),
         });
-        let options = Options::with_request_timeout(Duration::from_secs(60));
+        let options = Options::with_request_timeout(Duration::from_mins(1));
         Replica::new(cx, options).map(ListNode)
     };
     let mut node = TestNode::in_cluster("n1", &["n1"], make_node).expect("the node starts");
-    node.run_for(Duration::from_secs(2 * 3600));
+    node.run_for(Duration::from_hours(2));
 
     disks.set_sync_time(Duration::from_secs(5));
     node.send("c1", json!({"type": "append", "msg_id": 1, "element": 5}));
@@ -175,7 +175,7 @@ fn next_rpc(node: &mut TestNode, kind: &str) -> Value {
 #[test]
 fn leader_that_learns_of_a_second_leader_stops() {
     let make_node = |cx: &Context| {
-        let options = Options::with_request_timeout(Duration::from_secs(60));
+        let options = Options::with_request_timeout(Duration::from_mins(1));
         Replica::new(cx, options).map(ListNode)
     };
     let mut n1 = TestNode::in_cluster("n1", &["n0", "n1", "n2"], make_node).expect("it starts");

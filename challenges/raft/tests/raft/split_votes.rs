@@ -1,5 +1,7 @@
 //! Tests that servers whose election timeouts expire together do not split the vote.
 
+use std::assert_matches;
+
 use raft::Config;
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
@@ -28,5 +30,5 @@ fn simultaneous_timeouts_elect_a_leader_in_one_term() {
 fn rival_that_cannot_win_does_not_prevent_an_election() {
     let mut sim = running_cluster(THREE_SERVERS);
     sim.run_with(3000, |message| message.to != 0);
-    assert!(matches!(sim.leader(), Some(1 | 2)));
+    assert_matches!(sim.leader(), Some(1 | 2));
 }

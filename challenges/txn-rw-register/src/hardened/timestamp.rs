@@ -43,7 +43,7 @@ impl Clock {
 
     /// Records the time of another node's transaction.
     pub(crate) fn observe(&self, time: u64) {
-        self.last.set(time.max(self.last.get()));
+        self.last.update(|last| last.max(time));
     }
 }
 

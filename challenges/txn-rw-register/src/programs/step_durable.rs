@@ -102,7 +102,7 @@ impl MyNode {
     pub fn new(cx: &Context) -> Result<MyNode> {
         let node = MyNode::default();
         for write in cx.recover::<Write>()? {
-            node.clock.set(node.clock.get().max(write.timestamp.time));
+            node.clock.update(|time| time.max(write.timestamp.time));
             node.latest.borrow_mut().insert(write.key, write);
         }
         node.unsent.replace(node.latest.borrow().clone());
@@ -159,7 +159,7 @@ impl MyNode {
     fn apply(&self, writes: Vec<Write>, cx: &Context) {
         let mut latest = self.latest.borrow_mut();
         for write in writes {
-            self.clock.set(self.clock.get().max(write.timestamp.time));
+            self.clock.update(|time| time.max(write.timestamp.time));
             let stored = latest.get(&write.key);
             if stored.is_none_or(|stored| stored.timestamp < write.timestamp) {
                 cx.store(&write);

@@ -28,7 +28,7 @@ impl MyNode {
 
     /// Returns 1, 2, 3 and so on.
     pub fn next_id(&self, _cx: &Context) -> String {
-        self.count.set(self.count.get() + 1);
+        self.count.update(|count| count + 1);
         self.count.get().to_string()
     }
 }

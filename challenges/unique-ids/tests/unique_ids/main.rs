@@ -122,8 +122,8 @@ fn ids_are_unique_when_clocks_jump_backward() {
         assert_eq!(run.ok_fraction(), 1.0);
         let ids = issued_ids(&run);
         let inversions = ids
-            .windows(2)
-            .filter(|pair| pair[0].id > pair[1].id)
+            .array_windows()
+            .filter(|[earlier, later]| earlier.id > later.id)
             .count();
         assert!(
             inversions > 100,

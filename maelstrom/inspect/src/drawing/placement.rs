@@ -156,12 +156,11 @@ impl<'a> Placement<'a> {
     /// Positions the columns so that no marks overlap. The wide layout also spreads the columns across the width of the
     /// page.
     fn place_columns(&mut self) {
-        let log10_of_elapsed_ms =
-            |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
+        let log10_of_ms = |gap: Duration| (1.0 + gap.as_secs_f64() * 1000.0).log10();
         let gap_weights: Vec<f64> = self
             .column_times
-            .windows(2)
-            .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair))
+            .array_windows()
+            .map(|&[earlier, later]| 1.0 + 0.5 * log10_of_ms(later - earlier))
             .collect();
         let content_end = self.pack_columns(&gap_weights);
         self.spread_columns(&gap_weights, content_end);

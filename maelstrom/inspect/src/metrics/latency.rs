@@ -225,9 +225,7 @@ impl Latencies {
 
     /// Returns the title above the column of a metric. Only a latency has one.
     pub fn title(self, metric: &Metric) -> String {
-        self.latency_of(metric)
-            .map(Latency::title)
-            .unwrap_or_default()
+        self.latency_of(metric).map_or_default(Latency::title)
     }
 
     /// Returns the heading of a metric below its [title](Latencies::title), such as `max`.

@@ -53,7 +53,7 @@ impl Overtaking {
             overtaking.reads += 1;
             let arrivals = arrivals_by_node
                 .get(&read.dest)
-                .map_or(&[][..], Vec::as_slice);
+                .map_or_default(Vec::as_slice);
             let count = arrivals
                 .partition_point(|arrival| arrival.message.received_order < read.received_order);
             let earlier = &arrivals[..count];

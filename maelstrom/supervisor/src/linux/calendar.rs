@@ -16,11 +16,11 @@ use super::mounts::Inode;
 
 /// The length of the window. In a longer one, new files would look old, and tools would refresh or delete them. A
 /// shorter one would round more timestamps to the same value, and leave less room for a clock that is skewed backward.
-const WINDOW: Duration = Duration::from_secs(3600);
+const WINDOW: Duration = Duration::from_hours(1);
 
 /// With the real date, the window has this length and begins this far in the future. The files that a build writes
 /// meanwhile keep their timestamps too.
-const REAL_DATE_WINDOW: Duration = Duration::from_secs(60);
+const REAL_DATE_WINDOW: Duration = Duration::from_mins(1);
 
 /// The times in this period after the start of the window fill its first half. With ten years, times that are 1 ms
 /// apart stay distinct until about 2050.
@@ -31,7 +31,7 @@ const COPY_TOLERANCE: Duration = Duration::from_millis(1);
 
 /// A guest may read its clock, and set a timestamp to that time later. Meanwhile, the clock may have been skewed
 /// backward by this much.
-const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
+const CLOCK_TOLERANCE: Duration = Duration::from_mins(1);
 
 /// These programs see real timestamps. They store timestamps in the user's files and rebuild if one differs, but do not
 /// mind a file that is newer than the clock.

@@ -5,6 +5,7 @@
 //! argument of `start_guest` is the random seed. Each test is skipped if this system does not allow tracing with
 //! ptrace.
 
+use std::assert_matches;
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
@@ -107,7 +108,7 @@ fn spinning_thread_is_an_error() {
     }
     for name in ["spin", "spin-beside-sleeper"] {
         let result = run_with_low_cpu_limits(name);
-        assert!(matches!(result, Err(Error::Spin { .. })), "{result:?}");
+        assert_matches!(result, Err(Error::Spin { .. }));
     }
 }
 
@@ -133,7 +134,7 @@ fn exceeding_cpu_budget_is_an_error() {
     // The program repeatedly computes and then sleeps for 1 µs. It thus uses a lot of CPU time while virtual time
     // barely advances.
     let result = run_with_low_cpu_limits("crawl");
-    assert!(matches!(result, Err(Error::Busy { .. })), "{result:?}");
+    assert_matches!(result, Err(Error::Busy { .. }));
 }
 
 #[test]

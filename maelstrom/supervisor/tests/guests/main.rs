@@ -136,7 +136,7 @@ fn shell(script: &str) -> Command {
 
 /// Returns a supervisor whose CPU time limits are high enough even for an emulated processor.
 fn new_supervisor() -> Supervisor {
-    Supervisor::with_max_computation(Duration::from_secs(60)).unwrap()
+    Supervisor::with_max_computation(Duration::from_mins(1)).unwrap()
 }
 
 fn start_guest(command: Command, seed: u64) -> Guest {

@@ -213,9 +213,9 @@ impl<'a> Case<'a> {
             .run_on(&mut host, challenge.light_load().time_limit(end));
         assert!(run.failure().is_none(), "{:?}", run.failure());
 
-        for (writer, times) in writers.iter().zip(read_times.windows(2)) {
-            let before = replies_at(&run, times[0]);
-            let after = replies_at(&run, times[1]);
+        for (writer, &[earlier, later]) in writers.iter().zip(read_times.array_windows()) {
+            let before = replies_at(&run, earlier);
+            let after = replies_at(&run, later);
             assert_eq!(after.len(), readers.len(), "every node replies");
             if after
                 .iter()

@@ -90,8 +90,7 @@ impl Broker {
 
     /// Returns how far a peer may fall behind.
     pub(super) fn lag_limit(&self) -> Duration {
-        self.lag_limit_without_backoff()
-            + self.backoff.map_or(Duration::ZERO, |backoff| backoff.delay)
+        self.lag_limit_without_backoff() + self.backoff.map_or_default(|backoff| backoff.delay)
     }
 
     fn lag_limit_without_backoff(&self) -> Duration {

@@ -244,7 +244,7 @@ impl Elector {
     fn slack(&self) -> Duration {
         self.min_round_trip
             .filter(|round_trip| *round_trip >= self.timing.election_timeout)
-            .map_or(Duration::ZERO, |round_trip| round_trip.min(MAX_SLACK))
+            .map_or_default(|round_trip| round_trip.min(MAX_SLACK))
     }
 
     /// Changes the term and the vote, and adds them to the output so that they are written to disk.

@@ -473,7 +473,7 @@ impl Replicas for Groups {
         let groups = self.groups.borrow();
         groups
             .get(&shard)
-            .map_or(Vec::new(), |group| group.raft().voters().to_vec())
+            .map_or_default(|group| group.raft().voters().to_vec())
     }
 
     fn leader(&self, _: &Context, shard: ShardId) -> Option<NodeId> {

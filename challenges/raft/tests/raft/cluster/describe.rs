@@ -80,9 +80,7 @@ pub(crate) fn describe_packet(packet: &Packet<Op>) -> String {
 /// Describes a cluster configuration (the set of voters). The text starts with a space, so that it can be appended to
 /// other text. If `voters` is `None`, the text is empty.
 fn describe_voters(voters: Option<&Voters>) -> String {
-    voters.map_or(String::new(), |voters| {
-        format!(" voters({})", voters.join(", "))
-    })
+    voters.map_or_default(|voters| format!(" voters({})", voters.join(", ")))
 }
 
 fn yes_or_no(value: bool) -> &'static str {

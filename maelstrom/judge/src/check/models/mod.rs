@@ -293,7 +293,7 @@ impl NamedModel {
                     ..options.clone()
                 };
                 let objects = Objects::new(transcript, self, &options);
-                cli_options.extend(objects.map_or(Vec::new(), |objects| objects.cli_options));
+                cli_options.extend(objects.map_or_default(|objects| objects.cli_options));
             }
             Checker::Transactions(write_name, _) => {
                 cli_options.extend(steps::cli_options(transcript, write_name));

@@ -322,7 +322,7 @@ impl<'a, M: Sequential> Search<'a, M> {
                 let key = objects
                     .get(object)
                     .key()
-                    .map_or(String::new(), |key| format!("key {key}, "));
+                    .map_or_default(|key| format!("key {key}, "));
                 let state = self.model.describe(&self.states[state]);
                 format!(
                     "{key}{}, when {}",

@@ -90,7 +90,7 @@ impl SyncPointCache {
             inode: metadata.ino(),
             modified: (metadata.mtime(), metadata.mtime_nsec()),
         };
-        let scan_file = || Binary::open(file).map(find_sync_points).unwrap_or_default();
+        let scan_file = || Binary::open(file).map_or_default(find_sync_points);
         Some(self.0.entry(version).or_insert_with(scan_file))
     }
 }

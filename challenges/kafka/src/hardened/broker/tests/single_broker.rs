@@ -76,8 +76,7 @@ impl SingleBroker {
             .take_due_batches(self.now)
             .into_iter()
             .find(|(to, _)| *to == node)
-            .map(|(_, batch)| batch)
-            .unwrap_or_default()
+            .map_or_default(|(_, batch)| batch)
     }
 
     /// Advances time by `duration_ms`, during which the broker receives nothing. Returns the batches that the broker
