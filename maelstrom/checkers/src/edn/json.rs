@@ -6,6 +6,7 @@
 //! the object back to an integer.
 
 use std::borrow::Cow;
+use std::fmt::NumBuffer;
 
 use serde_json::{Map, Value as Json};
 
@@ -94,7 +95,7 @@ fn write_json(json: &Json, out: &mut String) {
         Json::Null => out.push_str("null"),
         Json::String(text) if !text.bytes().any(needs_escape) => out.extend(["\"", text, "\""]),
         atom => match atom.as_i64() {
-            Some(n) => out.push_str(itoa::Buffer::new().format(n)),
+            Some(n) => out.push_str(n.format_into(&mut NumBuffer::new())),
             None => out.push_str(&atom.to_string()),
         },
     }
@@ -210,7 +211,7 @@ impl Value {
                 out.push_str(word);
             }
             Value::Nil => out.push_str("null"),
-            Value::Int(n) => out.push_str(itoa::Buffer::new().format(n.get())),
+            Value::Int(n) => out.push_str(n.get().format_into(&mut NumBuffer::new())),
             atom => *out += &atom.to_plain_json().to_string(),
         }
     }

@@ -1,7 +1,7 @@
 //! The EDN writer. The format string `"{}"` prints a value on one line, and `"{:#}"` pretty-prints it.
 
 use std::borrow::Borrow;
-use std::fmt::{self, Display, Formatter, Write};
+use std::fmt::{self, Display, Formatter, NumBuffer, Write};
 
 use super::{Float, Map, Value};
 
@@ -77,7 +77,7 @@ fn write_value(
         Value::Bool(b) => write!(out, "{b}"),
         // Fast path: most integers fit into an `i64`, which formats twice as fast as an `i128`.
         Value::Int(n) => match i64::try_from(n.get()) {
-            Ok(n) => out.write_str(itoa::Buffer::new().format(n)),
+            Ok(n) => out.write_str(n.format_into(&mut NumBuffer::new())),
             Err(_) => write!(out, "{n}N"),
         },
         Value::BigInt(n) => write!(out, "{n}N"),

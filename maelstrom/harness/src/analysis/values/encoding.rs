@@ -1,6 +1,8 @@
 //! Encodes set elements and key-value entries as strings. By comparing these strings, the analysis can recognize a
 //! client's value in any field of a message between nodes.
 
+use std::fmt::NumBuffer;
+
 use serde_json::Value as Json;
 
 use crate::edn::Value;
@@ -32,7 +34,7 @@ pub(super) fn scalar_text(value: &Json) -> Option<String> {
 pub(super) fn append_text(value: &Json, out: &mut String) -> bool {
     match value {
         Json::Number(number) => match number.as_u64() {
-            Some(integer) => out.push_str(itoa::Buffer::new().format(integer)),
+            Some(integer) => out.push_str(integer.format_into(&mut NumBuffer::new())),
             // Strip a trailing `.0`, because some JSON libraries serialize 7 as `7.0`.
             None => out.push_str(number.to_string().trim_end_matches(".0")),
         },

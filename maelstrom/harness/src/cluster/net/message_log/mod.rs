@@ -31,7 +31,7 @@
 mod tests;
 
 use std::cell::RefCell;
-use std::fmt;
+use std::fmt::{self, NumBuffer};
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -239,10 +239,9 @@ impl MessageLog {
         self.push_number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Writes a number with `itoa`. Using `write!` instead would raise the cost of logging from 0.2 µs to 0.3 µs per
-    /// message.
+    /// Writes a number. Using `write!` instead would raise the cost of logging from 0.2 µs to 0.3 µs per message.
     fn push_number(&mut self, number: u64) {
-        self.push_str(itoa::Buffer::new().format(number));
+        self.push_str(number.format_into(&mut NumBuffer::new()));
     }
 
     fn flush_if_due(&mut self, now: Duration) {
