@@ -20,7 +20,7 @@ use super::{
     Bench, Metric, Metrics, Origin, RunResult, SuiteResult, bytes_per_op, never_seen_count,
 };
 use crate::check::Verdict;
-use crate::suite::{HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, Suite, selects_step};
+use crate::suite::{SIMPLE_STRATEGY_ARGS, Suite, selects_step};
 
 const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
@@ -30,8 +30,7 @@ const REFERENCE_JSON: &str = include_str!("../../reference.json");
 pub struct Reference {
     /// The suites that run this test, by challenge number or else by name. For example, 3d and 3e share a test.
     pub challenges: Vec<String>,
-    /// The name of the lesson step that the program implements. Scripts read it, so the hardened solution has its alias
-    /// here, such as `rounds`.
+    /// The name that tables show, such as `star`, `hardened` or `hardened, frugal`.
     pub name: String,
     /// The program's command-line arguments, such as `--strategy simple`. If they select no step, the program runs the
     /// hardened solution.
@@ -158,17 +157,6 @@ impl Reference {
         }
         rankable_suites.retain(|suite| suite.options == selected_suites[0].options);
         Ok(rankable_suites)
-    }
-
-    /// Returns the name that tables show, such as `star`, `hardened` or `hardened, frugal`.
-    pub(crate) fn display_name(&self) -> String {
-        if !self.is_hardened_solution() {
-            return self.name.clone();
-        }
-        match self.args.last() {
-            Some(profile) => format!("{HARDENED_STRATEGY}, {profile}"),
-            None => HARDENED_STRATEGY.to_owned(),
-        }
     }
 
     /// Returns whether this is our hardened solution, in any of its configurations.

@@ -27,7 +27,7 @@ use super::command_for_program;
 use crate::results::{Bench, MachineLoad, Metric, Reference};
 use crate::session::{Stamp, short_path};
 use crate::spec::{SuiteTag, TestConfig};
-use crate::suite::{HARDENED_STRATEGY, Suite};
+use crate::suite::Suite;
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The maximum number of message types that get their own row in the table.
@@ -251,11 +251,7 @@ impl Report<'_> {
     }
 
     fn format_advice(&self, advice: &Advice) -> String {
-        // Scripts know the hardened solution by its alias, so `advice.step` has that name.
-        let step = match advice.step {
-            "rounds" => HARDENED_STRATEGY,
-            step => step,
-        };
+        let step = advice.step;
         format!(
             "{}\nNext step: \"{step}\" in challenges/{}/README.md",
             wrap_text(&format!("{} {}", advice.finding, advice.remedy), ""),

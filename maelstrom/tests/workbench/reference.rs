@@ -86,9 +86,10 @@ fn lesson_steps<S: ValueEnum>(
 ) -> Vec<Program> {
     let to_program = |strategy: &S| {
         let value = strategy.to_possible_value().expect("no step is hidden");
-        let (name, args) = match value.get_name() {
-            "hardened" => (value.get_name_and_aliases().last().unwrap(), vec![]),
-            name => (name, vec!["--strategy".to_owned(), name.to_owned()]),
+        let name = value.get_name();
+        let args = match name {
+            "hardened" => vec![],
+            _ => vec!["--strategy".to_owned(), name.to_owned()],
         };
         Program {
             challenges,
@@ -122,7 +123,7 @@ fn reference_programs() -> Vec<Program> {
     let profile = |name: &str| Program {
         challenges: &["3d", "3e"],
         bin: "broadcast",
-        name: format!("rounds, {name}"),
+        name: format!("hardened, {name}"),
         args: vec!["--profile".to_owned(), name.to_owned()],
     };
     let registers = |suites| lesson_steps::<txn_rw_register::Strategy>("txn-rw-register", suites);
@@ -304,7 +305,7 @@ const CURVES: [(&str, &[u32]); 4] = [
             10, 15, 25, 35, 50, 70, 85, 100, 110, 125, 150, 175, 200, 240, 280, 340, 400, 480, 560,
         ],
     ),
-    ("rounds", &[50, 70, 90, 100, 150, 200, 400]),
+    ("hardened", &[50, 70, 90, 100, 150, 200, 400]),
 ];
 
 fn assert_lesson_chart(points: &[ScaledReference]) {

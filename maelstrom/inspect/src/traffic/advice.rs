@@ -316,7 +316,7 @@ fn batching_advice(stats: &ValueStats) -> Advice {
 fn piggyback_advice(share: f64) -> Option<Advice> {
     (share >= MIN_REPORTED_SHARE).then(|| {
         Advice::new(
-            "rounds",
+            "hardened",
             format!(
                 "{} of the messages are only acknowledgements.",
                 format_percent(share)
@@ -399,7 +399,7 @@ fn txn_rw_register_advice(traffic: &Traffic) -> Option<Advice> {
     // send more than 0.5 messages per transaction, even if they send no acknowledgements.
     (per_op >= 0.5).then(|| {
         Advice::new(
-            "rounds",
+            "hardened",
             format!("Nodes exchange {per_op:.1} messages per transaction."),
             "Collect the write sets of many transactions and replicate them in one message.",
         )

@@ -6,7 +6,7 @@
 //! - `retry`: retry a message until it is acknowledged.
 //! - `star`: use a star topology.
 //! - `batches`: send several values in one message.
-//! - `rounds`: piggyback acknowledgments on the next round of messages.
+//! - `hardened`: piggyback acknowledgments on the next round of messages.
 //! - `timed`: time the batches so that a value waits at only one node.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -203,7 +203,7 @@ fn advice_for_batches_depends_on_whether_they_are_acknowledged() {
     let path = stats.slowest.as_ref().unwrap();
     assert_eq!(stats.per_message(), 10.0);
     assert_eq!((path.network_ms(), path.waiting_ms()), (200.0, 350.0));
-    assert_eq!(advised_step(&traffic, None), Some("rounds"));
+    assert_eq!(advised_step(&traffic, None), Some("hardened"));
     assert_eq!(
         advised_step(&simulate_batches(|batch| 10 * batch, false), None),
         Some("timed")
@@ -216,7 +216,7 @@ fn advice_for_batches_depends_on_whether_they_are_acknowledged() {
 fn full_state_gossip_gets_no_retry_advice() {
     assert_eq!(
         advised_step(&simulate_batches(|_| 0, true), None),
-        Some("rounds")
+        Some("hardened")
     );
     assert_eq!(
         advised_step(&simulate_batches(|_| 0, false), None),
@@ -363,7 +363,7 @@ fn star_topology_with_duplicates_gets_rounds_advice() {
     // Duplicates are common in this run: there is at least one for every two useful deliveries.
     assert!(2 * stats.duplicates >= stats.deliveries - stats.duplicates);
     let advice = advise(&traffic, "broadcast", None).unwrap();
-    assert_eq!(advice.step, "rounds");
+    assert_eq!(advice.step, "hardened");
     assert!(advice.finding.starts_with("50% of"), "{}", advice.finding);
 }
 

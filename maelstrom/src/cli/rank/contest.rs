@@ -97,7 +97,7 @@ impl Contest {
                 program.display()
             );
             for step in &self.steps {
-                tasks.push(build_task(&program, &step.args, step.display_name())?);
+                tasks.push(build_task(&program, &step.args, step.name.clone())?);
             }
         }
         Ok(tasks)

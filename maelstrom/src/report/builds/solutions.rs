@@ -20,7 +20,7 @@ fn find(suite: &Suite, name: &str) -> Option<Reference> {
         if name == HARDENED_STRATEGY {
             reference.args == suite.args
         } else {
-            reference.name == name || reference.display_name() == name
+            reference.name == name
         }
     })
 }
@@ -78,7 +78,7 @@ fn solution(name: &str, model: &Build) -> Result<Build, String> {
             ..Measurement::new(run, Bench::Simulated, record, model.tags().to_vec())
         }
     }));
-    let mut build = Build::of_runs(&runs).with_label(format!("our {}", reference.display_name()));
+    let mut build = Build::of_runs(&runs).with_label(format!("our {}", reference.name));
     build.shipped_name = Some(name.to_owned());
     Ok(build)
 }
@@ -103,7 +103,7 @@ fn no_solution_error(name: &str, suite: &Suite) -> String {
     }
     let names = references
         .iter()
-        .map(|reference| format!("`{}`", reference.display_name()));
+        .map(|reference| format!("`{}`", reference.name));
     format!(
         "Eddy has no results of our `{name}` in {test}, only of {}",
         list(names)

@@ -5,6 +5,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{Entry, Ranking, Row};
 use crate::results::{Bench, Latency, Metric, Spread, SuiteResult, bytes_per_op, never_seen_count};
+use crate::suite::HARDENED_STRATEGY;
 use crate::table::Table;
 
 impl Ranking {
@@ -12,7 +13,7 @@ impl Ranking {
     pub(crate) fn programs_to_json(&self) -> Json {
         let to_json = |entry: &Entry| {
             let mut json = json!({
-                "program": entry.step.as_ref().map_or(&entry.name, |step| &step.name),
+                "program": self.program_key(entry),
                 "name": entry.name,
                 "yours": entry.is_yours(),
                 "bench": entry.result.bench.name(),
@@ -29,6 +30,20 @@ impl Ranking {
             json
         };
         self.entries.iter().map(to_json).collect()
+    }
+
+    /// Returns the value of the key `program`, in which the manual promises the alias of `hardened`.
+    fn program_key(&self, entry: &Entry) -> String {
+        let Some(step) = &entry.step else {
+            return entry.name.clone();
+        };
+        let alias = match &*self.suites[0].bin {
+            "g-counter" => "versions",
+            "kafka" => "in-sync",
+            "lin-kv" | "txn-list-append" => "raft",
+            _ => "rounds",
+        };
+        step.name.replace(HARDENED_STRATEGY, alias)
     }
 
     pub(crate) fn to_json(&self) -> Json {

@@ -77,7 +77,7 @@ impl Entry {
 
     pub(crate) fn ours(step: &Reference, result: SuiteResult) -> Entry {
         Entry {
-            name: step.display_name(),
+            name: step.name.clone(),
             step: Some(step.clone()),
             result,
         }

@@ -177,7 +177,7 @@ pub fn broadcast_lesson_chart(points: &[ScaledReference]) -> String {
         ("gossip", "gossip", Kind::Published),
         ("batches", "batches", Kind::Step),
         ("simple", "simple solution", Kind::Solution),
-        ("rounds", "hardened solution", Kind::Own),
+        ("hardened", "hardened solution", Kind::Own),
     ];
     let curves = designs.map(|(step, name, kind)| {
         let mut own_points = points.to_vec();
