@@ -197,6 +197,7 @@ mod tests {
                     node: None,
                     count: 1,
                     first: "n0 did something".to_owned(),
+                    subject: Default::default(),
                 }))
             });
         }

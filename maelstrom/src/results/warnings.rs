@@ -71,6 +71,7 @@ mod tests {
             node: node.map(str::to_owned),
             count,
             first: format!("example {count}"),
+            subject: Default::default(),
         }
     }
 

@@ -160,5 +160,6 @@ pub(crate) fn replay_differs_warning(difference: String) -> Warning {
         count: 1,
         first: difference
             + "\nRuns share the working directory, so a file outside $EDDY_DATA_DIR may be the reason, or an edit during the test.",
+        subject: Default::default(),
     }
 }

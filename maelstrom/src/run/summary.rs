@@ -583,6 +583,7 @@ mod tests {
             node: None,
             count: 1,
             first: "n0 and n1 lead term 2".to_owned(),
+            subject: Default::default(),
         };
         let problems = vec!["not written".to_owned(); 9];
         let lines = lines(text, &[warning], &problems);

@@ -53,6 +53,7 @@ fn generate(seed: Seed) -> Run {
         node: None,
         count: 1,
         first: "n0 did something".to_owned(),
+        subject: Default::default(),
     }));
     let mut outcome = Outcome::of_history(history, warnings);
     let recovery = [Worked, Worked, Worked, Skipped, Unfinished, Failed];

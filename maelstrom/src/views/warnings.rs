@@ -107,6 +107,7 @@ mod tests {
                     node: Some(node.to_owned()),
                     count: 2,
                     first: "text".to_owned(),
+                    subject: Default::default(),
                 })
             });
         }

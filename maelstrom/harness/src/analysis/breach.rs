@@ -15,7 +15,7 @@ use crate::history::{History, Kind, Operation};
 use crate::run::check::silence::is_timeout;
 use crate::run::check::stats::NEVER_OK;
 use crate::run::check::{Breach, Results};
-use crate::run::warning::{RecoveryStatus, Warning, WarningKind};
+use crate::run::warning::{RecoveryStatus, Subject, Warning, WarningKind};
 use crate::tools::text::list;
 
 impl Results {
@@ -40,7 +40,7 @@ impl Results {
             && !has_other_bug(kind, warnings);
         self.breach = Some(Breach {
             explains_run,
-            ..Breach::new(kind, &text)
+            ..Breach::new(kind, &text).quoting(example)
         });
     }
 
@@ -60,6 +60,7 @@ impl Results {
             // The checker of echo counts an error as a wrong answer.
             explains_run: history.clients().all(|op| op.kind != Kind::Ok)
                 || self.failures_follow_from(kind, &self.workload_failures(), history),
+            subject: Subject::default(),
         });
     }
 

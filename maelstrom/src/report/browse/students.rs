@@ -416,6 +416,7 @@ mod tests {
                     node: None,
                     count: 1,
                     first: "n0 and n1 lead term 2".to_owned(),
+                    subject: Default::default(),
                 })
             });
         let same_build_record = RunRecord {

@@ -300,6 +300,7 @@ mod tests {
                 node: None,
                 count: 1,
                 first: "evidence".to_owned(),
+                subject: Default::default(),
             });
         });
         run

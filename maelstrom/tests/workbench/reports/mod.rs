@@ -166,6 +166,7 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
             node: None,
             count: 1,
             first: "the example".to_owned(),
+            subject: Default::default(),
         };
         let outcome = Outcome::of_history(history.clone(), vec![warning]);
         let page = Reports::of(rig::check(workload::GSet, outcome)).read("index.html");

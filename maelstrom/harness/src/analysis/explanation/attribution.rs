@@ -8,6 +8,7 @@ use super::draft::Draft;
 use crate::analysis::ending::MISSING_VALUE_ANOMALIES;
 use crate::cluster::net::{Fate, Intervention};
 use crate::cluster::trace::{FaultInterval, MessageRow};
+use crate::run::warning::Warning;
 
 /// The anomalies of a cluster that makes no progress.
 const STALL_ANOMALIES: [&str; 2] = [FAILED_REQUESTS, MISSING_VALUES];
@@ -165,6 +166,12 @@ impl Attribution<'_> {
             return self.due_to_fault(kill);
         }
         self
+    }
+
+    /// Builds the explanation of a warning, whose text is the claim.
+    pub(super) fn explain_warning(mut self, warning: &Warning) -> Explanation {
+        self.draft.subject.include(&warning.subject);
+        self.explain(warning.kind.name(), &warning.first)
     }
 
     /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.

@@ -26,7 +26,7 @@ pub(super) fn explain_lost(records: &Records<'_>, warnings: &[Warning]) -> Optio
         records.results.settings(),
         &records.faults,
     )?;
-    Some(follow(&Draft::new(records), commit)?.explain(warning.kind.name(), &warning.first))
+    Some(follow(&Draft::new(records), commit)?.explain_warning(warning))
 }
 
 /// Shows the first listed offset that nobody committed. If the node read that offset from a service, follows it back to the
@@ -56,11 +56,7 @@ pub(super) fn explain_uncommitted(
         add_access(&mut draft, write, Tone::Past);
         add_access(&mut draft, read, Tone::Wrong);
     }
-    Some(
-        draft
-            .without_cause()
-            .explain(warning.kind.name(), &warning.first),
-    )
+    Some(draft.without_cause().explain_warning(warning))
 }
 
 /// Returns the write that stored a listed offset in a service, and the read that fetched it.

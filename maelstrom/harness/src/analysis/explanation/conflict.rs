@@ -34,6 +34,7 @@ pub(super) fn explain(records: &Records<'_>, states: &StateLog) -> Option<Explan
     for kill in kills.rev().take(KILLS_MAX) {
         draft.add_fault(kill, None);
     }
+    draft.subject.include(&conflict.warning.subject);
     Some(draft.finish(conflict.warning.kind.name(), &conflict.warning.first, None))
 }
 

@@ -2,7 +2,6 @@
 
 use super::draft::Draft;
 use super::key_requests::KeyRequests;
-use super::onset::operations_in;
 use super::records::Records;
 use super::{Explanation, Tone};
 use crate::edn::Value;
@@ -22,7 +21,7 @@ pub(super) fn explain(
     let mut names = keys.iter().copied().map(Value::from);
     draft.subject.key = names.next();
     draft.subject.other_keys = names.collect();
-    for transaction in records.operations(&operations_in(&warning.first)) {
+    for transaction in records.operations(&warning.subject.operations) {
         draft.add_client_request(&rows[records.request_row(transaction)?], Tone::Established);
     }
     for key in KeyRequests::of_keys(records, keys) {
@@ -32,9 +31,5 @@ pub(super) fn explain(
             }
         }
     }
-    Some(
-        draft
-            .without_cause()
-            .explain(warning.kind.name(), &warning.first),
-    )
+    Some(draft.without_cause().explain_warning(warning))
 }

@@ -25,6 +25,8 @@ pub(super) struct Draft<'a> {
     /// An optional picture that replaces the timeline. The picture is either a grid of Kafka log offsets or a cycle of
     /// transactions, and it refers to events by index.
     pub picture: Option<Picture>,
+    /// The times that the sentences state, apart from those of the events themselves.
+    times: Vec<Duration>,
     timeline: Timeline,
 }
 
@@ -35,6 +37,7 @@ impl<'a> Draft<'a> {
             subject: Subject::default(),
             events: Vec::new(),
             picture: None,
+            times: Vec::new(),
             timeline: Timeline::default(),
         }
     }
@@ -213,10 +216,16 @@ impl<'a> Draft<'a> {
 
     /// States another time of an event, as in `The reply came at 1.204 s`, unless it reads the same as the event's own.
     pub(super) fn add_time(&mut self, event: usize, what_happened: &str, at: Duration) {
-        let time = format_seconds(at);
-        if time != format_seconds(self.events[event].at) {
+        if format_seconds(at) != format_seconds(self.events[event].at) {
+            let time = self.state_time(at);
             self.add_sentence(event, &format!("{what_happened} at {time}"));
         }
+    }
+
+    /// Formats a time for a sentence. The exchange then shows what happened at that time.
+    pub(super) fn state_time(&mut self, at: Duration) -> String {
+        self.times.push(at);
+        format_seconds(at)
     }
 
     /// Returns the rows of the messages that the events cite. An operation stands for its request.
@@ -458,7 +467,7 @@ impl<'a> Draft<'a> {
             self.timeline.value = self.subject.member.as_ref().map(ToString::to_string);
         }
         let claim = self.records.capitalized(claim);
-        let subject = self.subject.clone();
+        let subject = self.subject.clone().with_times(self.times.clone());
         let (events, picture) = self.into_events_and_picture();
         Explanation {
             anomaly: anomaly.to_owned(),

@@ -13,13 +13,12 @@ use std::time::Duration;
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
+use super::Tone;
 use super::draft::Draft;
 use super::records::{Records, Row, to_history_time};
-use super::{EVENTS_MAX, Tone};
 use crate::analysis::ending::proofs;
 use crate::cluster::trace::MessageRow;
 use crate::run::check::Verdict;
-use crate::run::check::references::{Part, parts};
 use crate::run::check::silence::is_timeout;
 use crate::run::warning::{Warning, WarningKind};
 use crate::run::workload::DataModel;
@@ -134,9 +133,15 @@ impl<'a> Records<'a> {
     /// a warning or a checker cites, or else the first of those with the worst outcome.
     pub(super) fn failing_request(&self, warnings: &[Warning]) -> Option<Row> {
         let results = self.results;
-        let cited =
-            cited_operation(warnings).or_else(|| first_operation_in(&results.main_reason()?));
-        if let Some(index) = cited {
+        let cited = match warning_with_operation(warnings) {
+            Some(warning) => warning.subject.operations.first(),
+            None if results.is_explained_by_breach() => None,
+            None => self
+                .contradictions
+                .first()
+                .and_then(|first| first.operations.last()),
+        };
+        if let Some(&index) = cited {
             return self.request_row(self.history.get(index)?);
         }
         // A crash after the history has nothing to do with the history's timeouts.
@@ -144,7 +149,7 @@ impl<'a> Records<'a> {
             .iter()
             .any(|warning| warning.kind == WarningKind::AbortedCheck);
         let request = if self.history.is_empty() {
-            self.failed_setup_request()
+            self.failed_setup_request(warnings)
         } else if has_crashed || !self.has_linked_messages() || self.table.is_truncated() {
             None
         } else if results.verdict() == Verdict::Valid || results.is_interrupted() {
@@ -155,15 +160,18 @@ impl<'a> Records<'a> {
         request.map(|row| self.row_of(row))
     }
 
-    /// Returns a request that failed in a run that aborted during its setup. Prefers a request to a
-    /// node that the reason for the abort names.
-    fn failed_setup_request(&self) -> Option<&'a MessageRow> {
-        let reason = parts(self.results.abort_reason()?);
+    /// Returns a request that failed in a run that aborted during its setup. Prefers one that got an
+    /// error, and then one to a node that a warning is about.
+    fn failed_setup_request(&self, warnings: &[Warning]) -> Option<&'a MessageRow> {
+        self.results.abort_reason()?;
         self.client_requests()
             .filter(|row| row.answer.is_none() || self.is_refused(row))
             .min_by_key(|row| {
                 let [_, node] = self.table.ends(row);
-                !reason.contains(&Part::Word(node))
+                let has_warning = warnings
+                    .iter()
+                    .any(|warning| warning.node.as_deref() == Some(node));
+                (!self.is_refused(row), !has_warning)
             })
     }
 
@@ -189,30 +197,9 @@ impl<'a> Records<'a> {
     }
 }
 
-/// Returns the history index of the operation by which a warning proves a bug.
-pub(super) fn cited_operation(warnings: &[Warning]) -> Option<usize> {
-    first_operation_in(&warning_with_operation(warnings)?.first)
-}
-
 /// Returns the first warning that proves a bug by an operation. Without a story, that warning is the run's headline.
 pub fn warning_with_operation(warnings: &[Warning]) -> Option<&Warning> {
-    proofs(warnings).find(|warning| first_operation_in(&warning.first).is_some())
-}
-
-fn first_operation_in(text: &str) -> Option<usize> {
-    operations_in(text).first().copied()
-}
-
-/// Returns the history indices of the first operations that `text` refers to.
-pub(super) fn operations_in(text: &str) -> Vec<usize> {
-    parts(text)
-        .into_iter()
-        .filter_map(|part| match part {
-            Part::Operation(index) => index.parse().ok(),
-            _ => None,
-        })
-        .take(EVENTS_MAX)
-        .collect()
+    proofs(warnings).find(|warning| !warning.subject.operations.is_empty())
 }
 
 impl Draft<'_> {

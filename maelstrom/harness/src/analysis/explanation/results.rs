@@ -4,7 +4,7 @@
 //! node answers every request of one type with error 10 (`not-supported`), Eddy reports just the missing handler.
 
 use super::attribution::Cause;
-use super::onset::cited_operation;
+use super::onset::warning_with_operation;
 use super::records::Records;
 use super::{
     Evidence, Explanation, Picture, Replayer, commit, conflict, crash, dirty_write, exchange, stall,
@@ -34,7 +34,7 @@ pub(crate) fn has_problem(results: &Results, warnings: &[Warning]) -> bool {
         || warnings
             .iter()
             .any(|warning| EXPLAINED_WARNINGS.contains(&warning.kind))
-        || cited_operation(warnings).is_some()
+        || warning_with_operation(warnings).is_some()
 }
 
 fn has_cause_among(story: &Explanation, causes: &[Cause]) -> bool {

@@ -10,7 +10,7 @@ use crate::analysis::ending::has_anomaly;
 use crate::analysis::run::{Run, RunTrace};
 use crate::run::check::{Breach, Results};
 use crate::run::store::{IgnoredNode, RunDirectory, RunSummary};
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::tools::text::list_nodes;
 
 /// What the record of a Maelstrom run lacks.
@@ -63,11 +63,12 @@ impl Silences {
         let mut warnings = ignored.map(|node| &node.warning);
         let first = warnings.next()?;
         let mut breach = if first.kind.is_violation() {
-            Breach::new(first.kind, &first.first)
+            Breach::new(first.kind, &first.first).quoting(first)
         } else {
             Breach::of_warning(first)
         };
         let others = Vec::from_iter(warnings.filter_map(|warning| warning.node.as_ref()));
+        breach.subject.include(&Subject::of_nodes(&others));
         if !others.is_empty() {
             breach.headline += &format!(" It later ignored {} too.", list_nodes(others));
         }
@@ -99,6 +100,7 @@ fn stopped_nodes(warnings: &[Warning], results: &Results) -> Option<Breach> {
             .skip(1)
             .filter_map(|warning| warning.node.as_ref()),
     );
+    breach.subject.include(&Subject::of_nodes(&others));
     if first.kind == WarningKind::Deadlock {
         breach.headline.insert_str(0, "Possible deadlock: ");
     } else if !others.is_empty() {

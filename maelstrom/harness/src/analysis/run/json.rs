@@ -9,7 +9,7 @@ use crate::analysis::ending::Observations;
 use crate::run::check::explanation::Explanation;
 use crate::run::check::{Finding, Results};
 use crate::run::metrics::Metrics;
-use crate::run::warning::Warning;
+use crate::run::warning::{Subject, Warning};
 
 /// The latency quantiles to report, as `(JSON key, quantile)` pairs.
 const QUANTILES: [(&str, f64); 5] = [
@@ -160,12 +160,16 @@ fn finding_to_json(finding: &Finding) -> Json {
 }
 
 fn warning_to_json(warning: &Warning) -> Json {
-    json!({
+    let mut json = json!({
         "kind": warning.kind.name(),
         "node": warning.node,
         "count": warning.count,
         "first": warning.first,
-    })
+    });
+    if warning.subject != Subject::default() {
+        json["subject"] = json!(warning.subject);
+    }
+    json
 }
 
 #[cfg(test)]
@@ -184,10 +188,7 @@ mod tests {
     #[test]
     fn results_json_includes_run_details() {
         let history = history("0 invoke echo 1\n0 ok echo {:echo 9}\n1 invoke echo 2");
-        let late_replies = Warning {
-            node: Some("n0".to_owned()),
-            ..Warning::of_cluster(WarningKind::LateReply, 3, "late".to_owned())
-        };
+        let late_replies = Warning::of_node(WarningKind::LateReply, "n0", 3, "late".to_owned());
         let mut outcome = Outcome::of_history(history, vec![late_replies]);
         outcome.failure = Some(Interrupted.into());
         let workload = Workloads::default().find("echo").unwrap();

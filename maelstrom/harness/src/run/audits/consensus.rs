@@ -19,7 +19,7 @@ use serde_json::Value as Json;
 
 use crate::cluster::trace::{LEADER_ROLES, StateLog};
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Warning, WarningKind, format_seconds, short_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds, short_excerpt};
 use crate::run::workload::{Audit, CompletedRun};
 
 /// The fields of a log entry that hold its command or a part of it. Any other field may describe the node instead, like
@@ -212,6 +212,7 @@ impl Consensus {
             node: None,
             count: contested_terms.count() as u64,
             first: format!("{a} and {b} both reported that they lead term {term}"),
+            subject: subject_of(&reports, nodes),
         };
         Some(Conflict { warning, reports })
     }
@@ -250,9 +251,15 @@ impl Consensus {
                 ". That is a bug unless {field:?} describes the node. If it is the command, name it \"op\""
             );
         }
-        let warning = Warning::of_cluster(kind, indices.len() as u64, first);
+        let warning = Warning::of_cluster(kind, indices.len() as u64, first)
+            .about(subject_of(&reports, nodes));
         Some(Conflict { warning, reports })
     }
+}
+
+fn subject_of(reports: &[Report], nodes: &[String]) -> Subject {
+    Subject::of_nodes(reports.iter().map(|report| &nodes[report.node]))
+        .with_times(reports.iter().map(|report| report.at))
 }
 
 /// Returns the kind of warning for entries that differ in a field, or as a whole. Only the field's name decides, so more

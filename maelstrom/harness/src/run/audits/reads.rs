@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind, json_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, json_excerpt};
 use crate::run::workload::{Audit, CompletedRun, DataModel, Effect, as_integer, normalize};
 
 /// How many times a read of a counter may count an addition. A counter only has to converge, and a correct node can
@@ -100,7 +100,7 @@ impl<'a> ReadCheck<'a> {
             }
             let elements = self.model.values_in(effect.value);
             if let Some(element) = elements.iter().find(|element| !added.contains(element)) {
-                self.report(WarningKind::UnwrittenValue, entry, || {
+                self.report(WarningKind::UnwrittenValue, entry, effect.key, || {
                     format!(
                         "returned value {}, which no client had added",
                         json_excerpt(element)
@@ -129,7 +129,7 @@ impl<'a> ReadCheck<'a> {
                 (lowest * MAX_TIMES_COUNTED) as f64..=(highest * MAX_TIMES_COUNTED) as f64;
             let sum = effect.value.as_number();
             if !entry.is_final() && sum.is_some_and(|sum| !tolerated.contains(&sum)) {
-                self.report(WarningKind::UnwrittenValue, entry, || {
+                self.report(WarningKind::UnwrittenValue, entry, effect.key, || {
                     format!(
                         "returned {}, but the additions until then allow only sums from {lowest} to {highest}",
                         json_excerpt(effect.value)
@@ -177,7 +177,7 @@ impl<'a> ReadCheck<'a> {
             let values = self.model.values_in(value);
             let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
             if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
-                self.report(WarningKind::UnwrittenValue, txn, || {
+                self.report(WarningKind::UnwrittenValue, txn, key, || {
                     format!(
                         "read value {} from key {}, which no transaction had written",
                         json_excerpt(unwritten_value),
@@ -199,7 +199,7 @@ impl<'a> ReadCheck<'a> {
             let may_be_overwritten = is_register
                 && writer_of(value).is_some_and(|other| self.may_interleave(other, txn));
             if !may_be_overwritten {
-                self.report(WarningKind::OwnWriteMissed, txn, || {
+                self.report(WarningKind::OwnWriteMissed, txn, key, || {
                     format!(
                         "wrote value {} to key {}, and then read {} from that key",
                         json_excerpt(own_value),
@@ -235,11 +235,14 @@ impl<'a> ReadCheck<'a> {
         &mut self,
         kind: WarningKind,
         operation: &Operation,
+        key: &Value,
         describe: impl FnOnce() -> String,
     ) {
         let run = self.run;
-        let new_finding =
-            || Warning::of_cluster(kind, 0, format!("{} {}", run.cite(operation), describe()));
+        let new_finding = || {
+            Warning::of_cluster(kind, 0, format!("{} {}", run.cite(operation), describe()))
+                .about(Subject::of_operations([operation]).with_key(key))
+        };
         self.findings.entry(kind).or_insert_with(new_finding).count += 1;
     }
 }

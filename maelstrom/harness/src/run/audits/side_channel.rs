@@ -19,7 +19,7 @@ use crate::cluster::net::{CausalPast, Request};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::run::observer::{Completed, Event, Observer};
-use crate::run::warning::{Warning, WarningKind, format_seconds, short_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds, short_excerpt};
 use crate::run::workload::{AnyWorkload, Audit, CompletedRun, DataModel, Effect};
 
 /// Checks that every value in a reply was written by a request in the reply's causal past.
@@ -248,6 +248,7 @@ impl SideChannels {
                 format_seconds(write.time),
                 write.index,
             ),
+            subject: Subject::of_operations([read, write]),
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::run::check::{evidence, silence};
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::run::workload::{Audit, CompletedRun};
 
 pub(super) struct SilentNodes;
@@ -20,6 +20,7 @@ impl Audit for SilentNodes {
                     node: Some(node.clone()),
                     count: 1,
                     first: silence.describe(node),
+                    subject: Subject::default().with_times(silence.since),
                 }
             })
             .collect()

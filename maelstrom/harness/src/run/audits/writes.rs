@@ -20,7 +20,7 @@ use crate::cluster::trace::FaultInterval;
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind, format_seconds};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds};
 use crate::run::workload::{Audit, CompletedRun, DataModel, Effect};
 
 /// A node that never returns written values is reported only after this many of its reads have missed a write. A
@@ -91,6 +91,7 @@ impl ReadSummary {
             node: Some(name.to_owned()),
             count: misses.count,
             first: format!("{problem}: {}", misses.first_example),
+            subject: Subject::default(),
         };
         if !self.saw_any_write && self.possible_local_misses.count >= MIN_MISSED_READS {
             let problem = format!("no read on {name} ever saw a write of another transaction");

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 
 /// The most serious way in which the nodes of a run broke the protocol. It is also the error of a run that aborts
 /// for that reason. On Maelstrom, a node that is ignored or has stopped answering counts too.
@@ -16,6 +16,8 @@ pub struct Breach {
     pub headline: String,
     /// Whether the run's other findings may all follow from it. The run then gets no other explanation and no stacks.
     pub explains_run: bool,
+    /// What the headline is about.
+    pub(crate) subject: Subject,
 }
 
 impl Breach {
@@ -47,7 +49,15 @@ impl Breach {
             kind,
             headline: format!("Protocol error: {text}."),
             explains_run: true,
+            subject: Subject::default(),
         }
+    }
+
+    /// Makes the breach be about the node and the subject of the warning that it quotes.
+    pub(crate) fn quoting(mut self, warning: &Warning) -> Breach {
+        self.subject = Subject::of_nodes(&warning.node);
+        self.subject.include(&warning.subject);
+        self
     }
 
     /// Creates a breach from a warning that needs no introduction, such as one about a node that stopped answering.
@@ -56,7 +66,9 @@ impl Breach {
             kind: warning.kind,
             headline: format!("{}.", warning.first),
             explains_run: true,
+            subject: Subject::default(),
         }
+        .quoting(warning)
     }
 
     /// Creates the error for a missing `init_ok` that may be the fault of the node's build tool.
@@ -65,6 +77,7 @@ impl Breach {
             kind: WarningKind::BuildToolOutput,
             headline,
             explains_run: true,
+            subject: Subject::default(),
         }
     }
 

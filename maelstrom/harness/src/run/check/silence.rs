@@ -27,7 +27,7 @@ pub(crate) struct Silence {
     /// The time of the node's last reply, or `None` if it never replied.
     last_reply_at: Option<Duration>,
     /// The time at which the first unanswered request since that reply was sent.
-    since: Option<Duration>,
+    pub(crate) since: Option<Duration>,
     /// The number of unanswered requests since the last reply.
     pub(crate) unanswered_count: u64,
     /// Whether any unanswered request was sent in the final phase. That phase starts only after the cluster has had

@@ -168,6 +168,7 @@ impl RunDirectory {
                     node: warning["node"].as_str().map(str::to_owned),
                     count: warning["count"].as_u64()?,
                     first: warning["first"].as_str()?.to_owned(),
+                    subject: serde_json::from_value(warning["subject"].clone()).unwrap_or_default(),
                 })
             })
             .collect()

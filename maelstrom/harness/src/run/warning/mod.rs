@@ -2,6 +2,7 @@
 
 mod kind;
 mod recovery_status;
+mod subject;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,6 +14,8 @@ pub use kind::WarningKind;
 pub use kind::Weight;
 pub use recovery_status::RecoveryObservation;
 pub use recovery_status::RecoveryStatus;
+pub(crate) use subject::Link;
+pub use subject::Subject;
 
 /// A problem that needs the user's attention, and the number of times that it occurred in a run.
 ///
@@ -28,6 +31,8 @@ pub struct Warning {
     pub count: u64,
     /// A description of the first occurrence, in one or two sentences.
     pub first: String,
+    /// What that description is about. It is empty in a warning that release 0.3.0 or earlier stored.
+    pub subject: Subject,
 }
 
 impl Warning {
@@ -38,7 +43,21 @@ impl Warning {
             node: None,
             count,
             first,
+            subject: Subject::default(),
         }
+    }
+
+    /// Creates a warning that concerns one node.
+    pub(crate) fn of_node(kind: WarningKind, node: &str, count: u64, first: String) -> Warning {
+        Warning {
+            node: Some(node.to_owned()),
+            ..Warning::of_cluster(kind, count, first)
+        }
+    }
+
+    /// Says what the first occurrence is about.
+    pub(crate) fn about(self, subject: Subject) -> Warning {
+        Warning { subject, ..self }
     }
 }
 
@@ -62,9 +81,7 @@ pub(crate) struct Warnings(BTreeMap<(WarningKind, Option<usize>), Occurrences>);
 
 #[derive(Debug)]
 struct Occurrences {
-    count: u64,
-    /// The text of the first occurrence.
-    first: String,
+    warning: Warning,
     /// The number of warnings that were recorded before this one.
     position: usize,
 }
@@ -84,14 +101,29 @@ impl Warnings {
         count: u64,
         text: &str,
     ) -> u64 {
+        self.record(kind, node, count, || {
+            Warning::of_cluster(kind, count, text.to_owned())
+        })
+    }
+
+    /// Counts occurrences, and keeps the warning that `describe` returns if they are the first. Returns the new total.
+    fn record(
+        &mut self,
+        kind: WarningKind,
+        node: Option<usize>,
+        count: u64,
+        describe: impl FnOnce() -> Warning,
+    ) -> u64 {
         let position = self.0.len();
-        let occurrences = self.0.entry((kind, node)).or_insert_with(|| Occurrences {
-            count: 0,
-            first: text.to_owned(),
-            position,
-        });
-        occurrences.count += count;
-        occurrences.count
+        self.0
+            .entry((kind, node))
+            .and_modify(|occurrences| occurrences.warning.count += count)
+            .or_insert_with(|| Occurrences {
+                warning: describe(),
+                position,
+            })
+            .warning
+            .count
     }
 
     /// Adds warnings that name their nodes. `nodes` holds the names of all nodes.
@@ -100,7 +132,7 @@ impl Warnings {
             let node = nodes
                 .iter()
                 .position(|name| Some(name) == warning.node.as_ref());
-            self.add_many(warning.kind, node, warning.count, &warning.first);
+            self.record(warning.kind, node, warning.count, || warning);
         }
     }
 
@@ -110,11 +142,9 @@ impl Warnings {
         warnings.sort_by_key(|((kind, _), occurrences)| (*kind, occurrences.position));
         warnings
             .into_iter()
-            .map(|((kind, node), Occurrences { count, first, .. })| Warning {
-                kind,
+            .map(|((_, node), occurrences)| Warning {
                 node: node.map(|node| nodes[node].clone()),
-                count,
-                first,
+                ..occurrences.warning
             })
             .collect()
     }

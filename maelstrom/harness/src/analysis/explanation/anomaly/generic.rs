@@ -51,7 +51,12 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             operations.truncate(1);
             claim
         }
-        None => quote_checker(&contradiction.text),
+        None => {
+            // The checker's sentence may state the time of any of its operations.
+            let times = entries.iter().take(OPERATIONS_MAX).map(|entry| entry.time);
+            draft.subject.times.extend(times);
+            quote_checker(&contradiction.text)
+        }
     };
     for operation in operations.into_iter().take(OPERATIONS_MAX) {
         draft.add_operation(operation, Tone::Wrong);

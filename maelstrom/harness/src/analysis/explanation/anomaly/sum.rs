@@ -47,7 +47,7 @@ fn describe_wrong_read<'a>(
     let mut detail = None;
     if let Some((read, violated_bound)) = first_impossible_read(records, wrong_read) {
         draft.add_operation(read, Tone::Wrong);
-        detail = Some(describe_impossible_read(records, read, violated_bound));
+        detail = Some(describe_impossible_read(&mut draft, read, violated_bound));
     }
     // For contrast, find the last correct final read on a different node.
     let correct_read = analysis.final_reads.iter().rev().find(|read| {
@@ -90,16 +90,17 @@ fn describe_wrong_read<'a>(
 }
 
 fn describe_impossible_read(
-    records: &Records<'_>,
+    draft: &mut Draft<'_>,
     read: &Operation,
     violated_bound: i128,
 ) -> String {
+    let records = draft.records;
     // For example, "n1 already returned", or "client 1 had already read" if the node is unknown.
     let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
     let value = &read.value;
-    let read_secs = read.time.as_secs_f64();
+    let time = draft.state_time(read.time);
     format!(
-        "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {violated_bound}"
+        "{reader_phrase} {value} at {time}, when the additions so far could only reach {violated_bound}"
     )
 }
 

@@ -14,7 +14,7 @@ use crate::analysis::explanation::spread::{Receipt, Spread, describe_undelivered
 use crate::analysis::explanation::{Record, Shape, Tone};
 use crate::analysis::values::{ValueFields, element};
 use crate::history::Kind;
-use crate::run::check::explanation::Link;
+use crate::run::warning::Link;
 
 /// Returns whether the recorded messages explain each node's last read. A read is explained if, for each of its
 /// elements, some message brought that element to the node. `fields` identifies the message fields that carry elements.
@@ -196,9 +196,9 @@ impl<'a> Absence<'a, '_> {
         draft.subject.link = Some(self.link(None, held_at..=missed_at));
         let clause = match path.last() {
             Some(&row) => format!(
-                "it had received the value from {} at {:.3} s",
+                "it had received the value from {} at {}",
                 table.ends(&table.rows[row])[0],
-                received_at.as_secs_f64()
+                draft.state_time(received_at)
             ),
             None => "it had received the value from a client".to_owned(),
         };

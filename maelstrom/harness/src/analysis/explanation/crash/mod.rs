@@ -13,7 +13,6 @@ use super::anomaly::{Symptom, last_poll_that_missed};
 use super::attribution::Attribution;
 use super::draft::Draft;
 use super::erasure::adds::CompleteReads;
-use super::onset::operations_in;
 use super::records::{Records, Row, Write, amount, to_history_time};
 use crate::edn::Value;
 use crate::history::Operation;
@@ -182,11 +181,11 @@ pub(super) fn explain_denial<'a>(
     let warning = warnings
         .iter()
         .find(|warning| warning.kind == WarningKind::DeniedWrite)?;
-    let [denial, write] = records.operations(&operations_in(&warning.first))[..] else {
+    let [denial, write] = records.operations(&warning.subject.operations)[..] else {
         return None;
     };
     let read = records.request_row(denial)?;
     let crash = aims.crash_after(records.writes_in(write).next()?, replied_at(records, read)?)?;
     let attribution = blame_if_before(&Draft::new(records), &crash, read)?;
-    Some(attribution.explain(warning.kind.name(), &warning.first))
+    Some(attribution.explain_warning(warning))
 }

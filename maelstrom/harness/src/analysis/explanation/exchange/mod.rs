@@ -17,7 +17,7 @@
 //! | module | job |
 //! |---|---|
 //! | `activity` | puts the record's messages, log lines and faults in one order |
-//! | `citations` | finds what the headline cites |
+//! | `finding` | finds what the headline cites, from its subject and its events |
 //! | `scope` | derives the subject's keys, nodes and period from that |
 //! | `content` | tells whether a message has a key or a value |
 //! | `work` | follows what a node did for one request |
@@ -26,9 +26,9 @@
 //! | `wording` | turns the excerpt into aligned lines |
 
 mod activity;
-mod citations;
 mod content;
 mod excerpt;
+mod finding;
 mod scope;
 mod strands;
 mod wording;

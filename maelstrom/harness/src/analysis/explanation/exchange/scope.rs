@@ -7,17 +7,14 @@ use std::ops::RangeInclusive;
 use serde_json::{Value as Json, json};
 
 use super::activity::{Activity, Item, Moment};
-use super::citations::{
-    cited_items, headline, key_in, nodes_in, times_in, unanswered_requests_in_breach,
-};
-use crate::analysis::explanation::Picture;
+use super::finding::{cited_items, subject_of_headline, unanswered_requests_in_breach};
 use crate::analysis::explanation::attribution::MISSING_VALUES;
-use crate::analysis::explanation::onset::{Service, operations_in};
+use crate::analysis::explanation::onset::Service;
 use crate::analysis::explanation::phrases::Subject;
 use crate::analysis::explanation::records::{Row, to_history_time};
 use crate::cluster::trace::EndpointRole;
 use crate::edn::Value;
-use crate::run::warning::Warning;
+use crate::run::warning::{Warning, format_seconds};
 use crate::run::workload::{Effect, normalize};
 use crate::tools::text::{list, list_nodes};
 
@@ -48,8 +45,6 @@ pub(super) struct Scope<'a> {
     pub period: RangeInclusive<Moment>,
     /// The times that the headline states or compares, as they are written there.
     pub named_times: BTreeSet<String>,
-    /// The history indices by which the headline names operations.
-    pub named_operations: Vec<usize>,
 }
 
 impl<'a> Scope<'a> {
@@ -60,9 +55,9 @@ impl<'a> Scope<'a> {
         if stall.is_some_and(|story| story.anomaly == MISSING_VALUES && story.events.is_empty()) {
             return None;
         }
-        let headline = headline(activity, warnings);
-        let named_operations = operations_in(&headline);
-        let mut anchors = cited_items(activity, warnings, &named_operations);
+        let records = activity.records;
+        let mut subject = subject_of_headline(records.results, warnings);
+        let mut anchors = cited_items(activity, warnings, &subject.operations);
         anchors.extend(
             unanswered_requests_in_breach(activity)
                 .into_iter()
@@ -70,7 +65,7 @@ impl<'a> Scope<'a> {
         );
         let mut requests = client_requests(activity, &anchors);
 
-        let subject = find_subject(activity, &requests, &headline);
+        complete_subject(activity, &requests, &mut subject);
         let topic = find_topic(activity, &requests, &subject);
         if let [request] = requests[..]
             && messages_among(&anchors).next() == Some(Item::Message(request))
@@ -80,7 +75,11 @@ impl<'a> Scope<'a> {
             requests.insert(0, earlier);
         }
 
-        for node in nodes_in(activity, &headline) {
+        for node in subject
+            .nodes
+            .iter()
+            .filter_map(|name| records.endpoint_index(name))
+        {
             anchors.extend(missing_witness(activity, &anchors, &subject, node));
         }
 
@@ -90,7 +89,13 @@ impl<'a> Scope<'a> {
         let to = messages_among(&anchors)
             .map(|item| activity.end(item))
             .max()?;
-        let sentences = activity.story.iter().map(|event| &event.text);
+        let operations = records.operations(&subject.operations);
+        let operation_times = operations.iter().map(|entry| &entry.time);
+        let named_times = operation_times
+            .chain(&subject.times)
+            .copied()
+            .map(format_seconds)
+            .collect();
         let mut scope = Scope {
             activity,
             nodes: nodes(activity, &anchors, &subject),
@@ -99,11 +104,7 @@ impl<'a> Scope<'a> {
             anchors,
             requests,
             period: from..=to,
-            named_times: sentences
-                .chain([&headline])
-                .flat_map(|text| times_in(text))
-                .collect(),
-            named_operations,
+            named_times,
         };
         scope.add_faults();
         Some(scope)
@@ -193,24 +194,19 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// Returns the subject of the diagnosis. If that has neither a key nor a value, derives them from
-/// the headline, or else from the cited `requests`.
-fn find_subject(activity: &Activity<'_>, requests: &[Row], headline: &str) -> Subject {
-    let diagnosis = activity.records.results.diagnosis();
-    let mut subject = diagnosis.map_or_else(Subject::default, |story| story.subject.clone());
-    if subject.key.is_none() && subject.member.is_none() {
-        let is_cycle = diagnosis.is_some_and(|story| matches!(story.picture, Picture::Cycle(_)));
-        let mut keys = match key_in(activity, headline) {
-            Some(key) if !is_cycle => BTreeSet::from([key]).into_iter(),
-            _ => shared_keys(activity, requests).into_iter(),
-        };
+/// Derives from the cited `requests` what the finding leaves open: the keys, and the value that its operations disagree on.
+fn complete_subject(activity: &Activity<'_>, requests: &[Row], subject: &mut Subject) {
+    if subject.member.is_some() {
+        return;
+    }
+    if subject.key.is_none() {
+        let mut keys = shared_keys(activity, requests).into_iter();
         subject.key = keys.next();
         subject.other_keys = keys.collect();
-        if operations_in(headline).len() > 1 && subject.other_keys.is_empty() {
-            subject.member = written_value(activity, requests, &subject);
-        }
     }
-    subject
+    if subject.operations.len() > 1 && subject.other_keys.is_empty() {
+        subject.member = written_value(activity, requests, subject);
+    }
 }
 
 fn find_topic(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> Topic {

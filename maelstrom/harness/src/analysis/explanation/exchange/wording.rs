@@ -349,7 +349,8 @@ impl<'a> Page<'a> {
         }
         let index = self
             .scope
-            .named_operations
+            .subject
+            .operations
             .iter()
             .find(|&&index| is_request(Record::Operation(index)))?;
         Some(format!("operation {index}"))

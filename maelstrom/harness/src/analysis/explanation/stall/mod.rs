@@ -43,6 +43,11 @@ pub(super) fn explain_stall(
         ),
     };
     attribution.evidence.get_or_insert(Evidence::NoCause);
+    let subject = &mut attribution.draft.subject;
+    subject.nodes.extend_from_slice(&stall.nodes);
+    if let Some(warning) = warnings.iter().find(|warning| warning.first == stall.claim) {
+        subject.include(&warning.subject);
+    }
     attribution.explain(anomaly, &stall.claim)
 }
 

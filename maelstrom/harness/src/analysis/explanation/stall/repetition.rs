@@ -102,9 +102,9 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Attributi
     {
         add_access(&mut draft, write, Tone::Established);
     }
-    let since = to_history_time(request.received_us?).as_secs_f64();
+    let since = draft.state_time(to_history_time(request.received_us?));
     let clause = format!(
-        "{sender} sent the same {kind} to {receiver} {count} times from {since:.3} s on, and {receiver} kept answering {outcome}"
+        "{sender} sent the same {kind} to {receiver} {count} times from {since} on, and {receiver} kept answering {outcome}"
     );
     Some(draft.blame(Cause::RepeatsWithoutProgress, clause))
 }

@@ -116,7 +116,7 @@ impl<'a> Unanswered<'a> {
             let event = draft.add_event(at, node, text, Record::Message(last.id));
             draft.add_mark_at_event(event, Shape::Note, Tone::Plain, "last message", node);
         }
-        let clause = format!("{node} sent nothing after {:.3} s", at.as_secs_f64());
+        let clause = format!("{node} sent nothing after {}", draft.state_time(at));
         Some(draft.blame(Cause::SilentNode, clause))
     }
 }

@@ -13,7 +13,7 @@ use crate::cluster::net::Body;
 use crate::history::Process;
 use crate::run::check::silence::is_answered;
 use crate::run::check::stats::NEVER_OK;
-use crate::run::warning::{Warning, WarningKind, format_seconds, short_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds, short_excerpt};
 use crate::run::workload::CompletedRun;
 
 /// A node must have waited at least this long to be suspected of a deadlock. A correct node can wait longer, for example
@@ -124,6 +124,8 @@ impl WaitForGraph {
             node: None,
             count: 1,
             first: descriptions.collect::<Vec<_>>().join(", and "),
+            subject: Subject::of_nodes(cycle.iter().map(|&[_, to]| &run.settings.nodes[to]))
+                .with_times(cycle.iter().map(|link| waits[link].delivered_at)),
         })
     }
 }

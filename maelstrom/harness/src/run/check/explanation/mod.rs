@@ -3,13 +3,12 @@
 
 pub(crate) mod picture;
 
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
 use crate::cluster::net::Intervention;
-use crate::edn::Value;
+use crate::run::warning::Subject;
 use picture::Picture;
 
 /// An explanation of what went wrong in a run. Its *headline* is a one-sentence summary of the form `<claim>: <cause>.`
@@ -32,43 +31,6 @@ pub struct Explanation {
     pub picture: Picture,
     /// What the headline and the events are about. The exchange is about it too.
     pub(crate) subject: Subject,
-}
-
-/// What an explanation is about. If `key` is given, an operation is described only by its effect on that key. If `member`
-/// is given, a read of a set is described only by whether it returned that member. Quotes keep the parts about both.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Subject {
-    pub key: Option<Value>,
-    pub member: Option<Value>,
-    /// Further keys, as in a cycle of transactions.
-    pub other_keys: Vec<Value>,
-    /// The link on which the member should have traveled.
-    pub link: Option<Link>,
-}
-
-impl Subject {
-    /// Returns the subject that is one value of a key.
-    pub(crate) fn value_of(key: &Value, value: &Value) -> Subject {
-        Subject {
-            key: Some(key.clone()),
-            member: Some(value.clone()),
-            ..Subject::default()
-        }
-    }
-
-    pub(crate) fn keys(&self) -> Vec<Value> {
-        self.key.iter().chain(&self.other_keys).cloned().collect()
-    }
-}
-
-/// The messages to one node that an explanation blames.
-#[derive(Clone, Debug)]
-pub(crate) struct Link {
-    /// The sender, or `None` for any.
-    pub from: Option<String>,
-    pub to: String,
-    /// When those messages were sent.
-    pub period: RangeInclusive<Duration>,
 }
 
 /// An event in an explanation.

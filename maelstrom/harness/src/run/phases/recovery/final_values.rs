@@ -35,7 +35,7 @@ impl RecoveryCheck<'_, '_> {
         }
         values.retain(|key, value| self.final_values.get(key) == Some(value));
         if let Some(Refutation { warning, keys }) = self.refute(&values) {
-            self.report(warning.kind, warning.count, &warning.first);
+            self.report_warning(warning);
             self.record.refuted_keys = keys;
         }
         Ok(())

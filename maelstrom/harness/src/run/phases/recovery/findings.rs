@@ -8,7 +8,7 @@ use super::refusals::Refusals;
 use super::wait::{Failure, Stalled, SuccessTiming, WaitOutcome};
 use crate::cluster::trace::{Stall, Symptom};
 use crate::run::check::evidence::RECOVERY_PERIOD;
-use crate::run::warning::{RecoveryStatus, WarningKind};
+use crate::run::warning::{RecoveryStatus, Warning, WarningKind};
 
 impl RecoveryCheck<'_, '_> {
     /// Records the outcome of a wait, and returns whether the wait succeeded.
@@ -73,8 +73,8 @@ impl RecoveryCheck<'_, '_> {
         } else {
             WarningKind::PossiblyStuck
         };
-        self.report(kind, warning.count, &warning.first);
-        let claim = warning.first;
+        let claim = warning.first.clone();
+        self.report_warning(Warning { kind, ..warning });
         let since_us = (self.runner.now() - stall_time).as_micros() as u64;
         self.record.stall = Some(match failure {
             Failure::RequestsFailed {
@@ -128,13 +128,19 @@ impl RecoveryCheck<'_, '_> {
     /// Records `count` occurrences of a warning. If the warning implies a worse recovery status, also updates the
     /// status.
     pub(super) fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
-        self.warnings.add_many(kind, None, count, text);
+        self.report_warning(Warning::of_cluster(kind, count, text.to_owned()));
+    }
+
+    /// Like [`report`](RecoveryCheck::report), for a warning about the whole cluster that may have a subject.
+    pub(super) fn report_warning(&mut self, warning: Warning) {
+        let kind = warning.kind;
         self.is_unfinished |= kind.leaves_doubt();
         if let Some(status) = kind.recovery_status()
             && status > self.recovery.status
         {
             self.recovery.status = status;
-            self.recovery.evidence = Some(text.to_owned());
+            self.recovery.evidence = Some(warning.first.clone());
         }
+        self.warnings.extend(vec![warning], &[]);
     }
 }

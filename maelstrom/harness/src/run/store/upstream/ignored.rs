@@ -155,12 +155,7 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
             if error.ends_with(':') {
                 first += &format!(" `{}`", read_quote(&mut lines));
             }
-            let warning = Warning {
-                kind,
-                node: Some(node.to_owned()),
-                count: 1,
-                first,
-            };
+            let warning = Warning::of_node(kind, node, 1, first);
             ignored.push(IgnoredNode { warning, since });
         }
         previous_line = line;

@@ -148,12 +148,13 @@ impl RunDirectory {
         let warning = |node: &String| {
             let log = BufReader::new(File::open(self.node_log_file(node)).ok()?);
             let (count, first_trace) = stack_traces_in_log(log)?;
-            Some(Warning {
-                kind: WarningKind::StackTrace,
-                node: Some(node.clone()),
+            let first = format!("{first_trace} (more in the log of {node})");
+            Some(Warning::of_node(
+                WarningKind::StackTrace,
+                node,
                 count,
-                first: format!("{first_trace} (more in the log of {node})"),
-            })
+                first,
+            ))
         };
         nodes.iter().filter_map(warning).collect()
     }

@@ -4,7 +4,7 @@
 use crate::history::{Kind, Operation};
 use crate::run::check::silence::is_timeout;
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Warning, WarningKind, short_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, short_excerpt};
 use crate::run::workload::{Audit, CompletedRun};
 
 #[derive(Default)]
@@ -35,7 +35,8 @@ impl Audit for UnansweredEchoes {
                     "{} {problem}, although there was no fault",
                     run.cite(completion)
                 );
-                Some(Warning::of_cluster(WarningKind::UnansweredEcho, 1, first))
+                let subject = Subject::of_operations([completion]);
+                Some(Warning::of_cluster(WarningKind::UnansweredEcho, 1, first).about(subject))
             })
             .collect()
     }

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::cluster::trace::MissingWrite;
 use crate::edn::Value;
 use crate::history::Operation;
-use crate::run::warning::Warning;
+use crate::run::warning::{Subject, Warning};
 use crate::run::workload::DataModel;
 use crate::run::workload::read_back::{
     Discrepancy, KeyWrites, Query, describe_holder, describe_missing, parse_integer,
@@ -149,7 +149,7 @@ impl Query for LogQuery {
         let text = format!("{problem} at its acknowledged offset {offset}{others}");
         Some(Discrepancy {
             node,
-            warning: Warning::of_cluster(kind, count, text),
+            warning: Warning::of_cluster(kind, count, text).about(Subject::of_nodes(holder)),
             write: Some(write),
         })
     }

@@ -11,7 +11,7 @@ use super::missed_commit::MissedCommit;
 use crate::cluster::net::Role;
 use crate::cluster::trace::FaultInterval;
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Warning, WarningKind, format_seconds};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds};
 use crate::run::workload::{Audit, CompletedRun, Settings};
 
 /// A node may acknowledge a commit first, and only then forward it to the node that owns the key. The check allows this
@@ -279,6 +279,10 @@ impl Audit for LostCommits {
                     node: Some(nodes[node].clone()),
                     count: *count,
                     first: first.describe(&nodes[node]),
+                    subject: Subject::default()
+                        .with_key(&first.key.as_str().into())
+                        .with_times(first.commit.acknowledged_at)
+                        .with_times([first.at]),
                 });
             }
         }

@@ -3,7 +3,7 @@
 
 use crate::history::Kind;
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::run::workload::{Audit, CompletedRun};
 
 pub(super) struct NegativeOffsets;
@@ -23,6 +23,7 @@ impl Audit for NegativeOffsets {
                         run.cite(send)
                     );
                     Warning::of_cluster(WarningKind::UnusableReplies, 1, first)
+                        .about(Subject::of_operations([send]))
                 })
             })
             .collect()

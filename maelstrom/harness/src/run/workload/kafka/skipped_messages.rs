@@ -13,7 +13,7 @@ use super::SEEK_TO_BEGINNING;
 use crate::history::{History, Kind, Operation, Process};
 use crate::run::check::{Analysis, VALID_IN_EDDY, Verdict, log};
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::run::workload::{Audit, CompletedRun};
 
 #[derive(Default)]
@@ -179,6 +179,7 @@ impl<'a> Skip<'a> {
                 self.offset,
                 run.cite(self.send)
             ),
+            subject: Subject::of_operations([self.poll, self.send]).with_key(&self.key.into()),
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::cluster::net::Role;
 use crate::cluster::trace::{EndpointRole, MessageTable, role};
 use crate::history::{History, Kind};
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Warning, WarningKind, format_seconds};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds};
 use crate::run::workload::{Audit, CompletedRun, Decoder};
 
 /// For each key, the offsets at which a send or a poll showed a message.
@@ -198,6 +198,9 @@ impl Listing {
                 self.key,
                 format_seconds(self.at)
             ),
+            subject: Subject::default()
+                .with_key(&self.key.as_str().into())
+                .with_times([self.at]),
         }
     }
 }

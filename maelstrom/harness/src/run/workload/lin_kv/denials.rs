@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind, format_seconds, json_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, format_seconds, json_excerpt};
 use crate::run::workload::{Audit, CompletedRun, Effect, EffectKind};
 
 pub(super) struct Denials;
@@ -46,7 +46,10 @@ impl Audit for Denials {
                     format_seconds(write.completion.time),
                     write.completion.index
                 );
-                warnings.push(Warning::of_cluster(WarningKind::DeniedWrite, 1, first));
+                let subject =
+                    Subject::of_operations([entry, write.completion]).with_key(first_effect.key);
+                warnings
+                    .push(Warning::of_cluster(WarningKind::DeniedWrite, 1, first).about(subject));
             }
             if let Some(value) = written_value {
                 register.end_write(invocation, entry, value);

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::{Discrepancy, Query, Reader, Write};
 use crate::history::{Kind, Operation};
 use crate::run::check::counter::subset_sums;
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::run::workload::as_integer;
 
 pub(super) struct SumQuery {
@@ -96,9 +96,10 @@ impl Query for SumQuery {
             ),
             None => return None,
         };
+        let subject = Subject::of_nodes(disagreeing_node.map(|(other, _)| &names[*other]));
         Some(Discrepancy {
             node,
-            warning: Warning::of_cluster(kind, 1, text),
+            warning: Warning::of_cluster(kind, 1, text).about(subject),
             write: None,
         })
     }

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::{Discrepancy, KeyWrites, Query, Reader, Write, describe_holder, describe_missing};
 use crate::cluster::trace::MissingWrite;
 use crate::history::Operation;
-use crate::run::warning::Warning;
+use crate::run::warning::{Subject, Warning};
 use crate::run::workload::{DataModel, as_integer};
 
 pub(crate) struct ValuesQuery {
@@ -131,9 +131,11 @@ impl Query for ValuesQuery {
             writer: names[write.node].clone(),
         };
         let problem = describe_missing(self.model, &names[node], &write);
+        let text = format!("{problem}, and {holder_clause}");
+        let subject = Subject::of_nodes(holder(position));
         Some(Discrepancy {
             node,
-            warning: Warning::of_cluster(kind, count, format!("{problem}, and {holder_clause}")),
+            warning: Warning::of_cluster(kind, count, text).about(subject),
             write: Some(write),
         })
     }

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::cluster::trace::MissingWrite;
 use crate::history::Operation;
-use crate::run::warning::{Warning, WarningKind, short_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, short_excerpt};
 use crate::run::workload::read_back::{
     Discrepancy, FinalValues, KeyWrites, Query, Reader, Write, describe_missing,
 };
@@ -126,20 +126,23 @@ impl Query for AgreementQuery {
         if let Some((node, _)) = self.values_at(position).find(|(_, value)| value.is_null()) {
             let write = as_missing(writes.iter().rfind(|write| write.is_acknowledged())?);
             let text = describe_missing(DataModel::TxnRegisters, &names[node], &write);
+            let subject = Subject::of_nodes([&names[node], &write.writer]).with_key(&(*key).into());
             return Some(Discrepancy {
                 node,
-                warning: Warning::of_cluster(kind, count, text),
+                warning: Warning::of_cluster(kind, count, text).about(subject),
                 write: Some(write),
             });
         }
         let first @ (node, first_value) = self.values_at(position).next()?;
-        let other @ (_, other_value) = self
+        let other @ (other_node, other_value) = self
             .values_at(position)
             .find(|(_, value)| *value != first_value)?;
         let text = format!("{} and {} for key {key}", describe(first), describe(other));
+        let subject =
+            Subject::of_nodes([&names[node], &names[other_node]]).with_key(&(*key).into());
         Some(Discrepancy {
             node,
-            warning: Warning::of_cluster(kind, count, text),
+            warning: Warning::of_cluster(kind, count, text).about(subject),
             write: write_of(other_value).map(as_missing),
         })
     }

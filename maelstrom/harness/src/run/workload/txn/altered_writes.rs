@@ -4,7 +4,7 @@
 use super::effects;
 use crate::history::{Kind, Operation};
 use crate::run::observer::Observer;
-use crate::run::warning::{Warning, WarningKind, json_excerpt};
+use crate::run::warning::{Subject, Warning, WarningKind, json_excerpt};
 use crate::run::workload::{Audit, CompletedRun, Effect, normalize};
 
 pub(super) struct AlteredWrites;
@@ -28,7 +28,8 @@ impl Audit for AlteredWrites {
             json_excerpt(returned.value)
         );
         let count = 1 + alterations.count() as u64;
-        vec![Warning::of_cluster(WarningKind::AlteredWrite, count, first)]
+        let subject = Subject::of_operations([completion]).with_key(requested.key);
+        vec![Warning::of_cluster(WarningKind::AlteredWrite, count, first).about(subject)]
     }
 }
 

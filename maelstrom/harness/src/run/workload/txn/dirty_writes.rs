@@ -11,7 +11,7 @@ use std::iter::successors;
 
 use super::effects;
 use crate::history::{Kind, Operation};
-use crate::run::warning::{Warning, WarningKind};
+use crate::run::warning::{Subject, Warning, WarningKind};
 use crate::run::workload::CompletedRun;
 use crate::run::workload::read_back::{FinalValues, Refutation};
 use crate::tools::text::list;
@@ -146,11 +146,15 @@ fn cycle_through(graph: &Graph, start: usize, length_max: usize) -> Option<Vec<O
 
 fn describe(run: &CompletedRun<'_>, cycle: &[Overwrite]) -> Option<Refutation> {
     let mut clauses = Vec::new();
+    let mut subject = Subject::default();
     for (position, lost) in cycle.iter().enumerate() {
         let kept = &cycle[(position + cycle.len() - 1) % cycle.len()];
+        let transaction = completion(run, lost.earlier)?;
+        subject.operations.push(transaction.index);
+        subject = subject.with_key(&lost.key.into());
         clauses.push(format!(
             "{} wrote value {} to key {} and value {} to key {}",
-            run.cite(completion(run, lost.earlier)?),
+            run.cite(transaction),
             kept.final_value,
             kept.key,
             lost.earlier_value,
@@ -167,7 +171,7 @@ fn describe(run: &CompletedRun<'_>, cycle: &[Overwrite]) -> Option<Refutation> {
         list(final_values)
     );
     Some(Refutation {
-        warning: Warning::of_cluster(WarningKind::DirtyWrite, 1, text),
+        warning: Warning::of_cluster(WarningKind::DirtyWrite, 1, text).about(subject),
         keys: cycle.iter().map(|overwrite| overwrite.key).collect(),
     })
 }
