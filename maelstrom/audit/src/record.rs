@@ -65,7 +65,7 @@ impl Record {
         Record {
             results: parse(&read("results.json")),
             history: read("history.jsonl").lines().map(parse).collect(),
-            recovery: recovery.lines().next().map(parse).unwrap_or_default(),
+            recovery: recovery.lines().next().map_or_default(parse),
             messages: messages(lines),
             log: fs::read_to_string(directory.join("logs.jsonl")).unwrap_or_default(),
         }

@@ -78,7 +78,7 @@ fn main_template(cli: &Command) -> String {
             let about = cli.find_subcommand(name).and_then(Command::get_about);
             lines.push(vec![
                 format!("  {name}"),
-                about.map(ToString::to_string).unwrap_or_default(),
+                about.map_or_default(ToString::to_string),
             ]);
         }
     }

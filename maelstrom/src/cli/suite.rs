@@ -159,7 +159,7 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
 /// Runs the selected suites, and returns the exit code. `workbench` provides the available workloads and faults.
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
-    let benches = options.bench.map_or_else(Vec::new, BenchOption::benches);
+    let benches = options.bench.map_or_default(BenchOption::benches);
     let preferences = RunPreferences {
         may_take_minutes: true,
         prints_each_result: !options.both_solutions,

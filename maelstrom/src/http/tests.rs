@@ -70,7 +70,7 @@ fn start_server() -> SocketAddr {
 /// Sends raw bytes, and returns everything that the server sends until the connection closes.
 fn send(address: SocketAddr, text: impl AsRef<[u8]>) -> String {
     let mut connection = TcpStream::connect(address).unwrap();
-    let timeout = Some(Duration::from_secs(60));
+    let timeout = Some(Duration::from_mins(1));
     connection.set_read_timeout(timeout).unwrap();
     connection.write_all(text.as_ref()).unwrap();
     let mut response = String::new();

@@ -36,7 +36,7 @@ const LOG_TAIL_BYTES: u64 = 64 * 1024;
 
 /// How long an HTTP request waits for its outcome, in wall-clock time. Requests to nodes also time out on the cluster's
 /// clock. That alone is not enough, because the user can pause the cluster's clock.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_mins(2);
 
 // The HTTP statuses for the outcomes of a command.
 const OK: u16 = 200;

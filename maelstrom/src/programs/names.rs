@@ -426,7 +426,7 @@ mod tests {
             let name = ProgramName::from_path(Path::new(path));
             let actual_challenge = match name.purpose() {
                 Purpose::Challenge { number, part } => {
-                    format!("{number}{}", part.map(String::from).unwrap_or_default())
+                    format!("{number}{}", part.map_or_default(String::from))
                 }
                 Purpose::OtherWorkload => "other".to_owned(),
                 Purpose::Unknown => "unknown".to_owned(),

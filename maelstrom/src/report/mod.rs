@@ -243,10 +243,7 @@ fn nodes_with_logs(directory: &Path) -> Vec<String> {
 /// The list starts with the operations in the explanation. They are in reverse order, because the explanation's last
 /// operation is the one that exposes the anomaly. The operations in the checker's findings follow.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let explained_operations = results
-        .diagnosis()
-        .map(Explanation::operations)
-        .unwrap_or_default();
+    let explained_operations = results.diagnosis().map_or_default(Explanation::operations);
     let found_operations = results
         .findings()
         .into_iter()

@@ -26,7 +26,7 @@ const ABORT_MSGS_PER_OP: f64 = 100.0;
 const UNLIMITED_SEEDS: u64 = u64::MAX;
 
 /// How long a simulated swarm keeps starting new runs. There is no time limit if the user specifies the seeds.
-const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
+const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_mins(1);
 
 /// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. A run that starts just before the limit can
 /// take another 30 s, so the search ends after about three minutes.

@@ -49,7 +49,7 @@ impl SuiteTag {
     /// the built-in suites that have its options.
     pub(crate) fn of_run(directory: &RunDirectory, record: Option<&RunRecord>) -> Vec<SuiteTag> {
         SuiteTag::read(directory).unwrap_or_else(|| {
-            let suites = record.map_or_else(Vec::new, matching_suites);
+            let suites = record.map_or_default(matching_suites);
             // A suite's goals were set for one program, and the options do not show whether it ran.
             let to_tag = |suite: Suite| SuiteTag {
                 suite: Suite {

@@ -56,8 +56,7 @@ impl Comparison {
             result.latencies().label(metric),
             result.format(metric, self.user_value),
             self.limit
-                .map(|limit| format_bound(metric, limit))
-                .unwrap_or_default(),
+                .map_or_default(|limit| format_bound(metric, limit)),
             format_metric_or_dash(metric, self.reference_value),
         ]
     }

@@ -333,7 +333,7 @@ impl Report<'_> {
                 "result": result.conclusion().name(),
                 "anomalies": result.failure_kinds(),
                 "operations": result.counts.operations,
-                "metrics": result.metrics().map(|metrics| metrics_by_name(&metrics.values)).unwrap_or_default(),
+                "metrics": result.metrics().map_or_default(|metrics| metrics_by_name(&metrics.values)),
                 "warnings": BTreeSet::from_iter(result.warnings.iter().map(|warning| warning.kind.name())),
                 "replay-difference": replay_difference(result),
             })

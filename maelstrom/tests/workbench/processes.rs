@@ -130,7 +130,7 @@ pub(super) fn for_each_concurrently<T: Send>(
 }
 
 /// The timeout of `wait_for`. It is long enough for a busy machine, so a timeout indicates a bug.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Calls `poll` repeatedly until it returns `Some`, and returns that value. Panics after `WAIT_TIMEOUT`.
 #[track_caller]

@@ -12,7 +12,7 @@ use crate::comparing::can_simulate;
 use crate::executable::write_executable;
 use crate::simulated::python_path;
 
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_mins(2);
 
 fn assets_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/report/assets")

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::tools::stderr::eprint_line;
 
 /// How long a process may run before it is killed. This is far longer than any test takes, even on a busy machine.
-const LIMIT: Duration = Duration::from_secs(120);
+const LIMIT: Duration = Duration::from_mins(2);
 
 /// A guard that kills a process after two minutes. Dropping the guard cancels the limit.
 #[derive(Debug)]

@@ -117,7 +117,7 @@ impl Quirks {
             .and_modify(|id| *id += 1)
             .or_insert(1);
         if request["type"] == "read" {
-            self.read_count.set(self.read_count.get() + 1);
+            self.read_count.update(|count| count + 1);
             if self.has(Quirk::DelaysSomeReads) && self.read_count.get() % 4 == 2 {
                 cx.sleep(secs(40)).await;
             }

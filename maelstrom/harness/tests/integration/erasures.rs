@@ -250,7 +250,7 @@ fn run_store(
     let disk = Disk::default();
     let start_count = Rc::new(Cell::new(0));
     let cluster = Simulation::new(1).nodes(1, move |_: &Context| {
-        start_count.set(start_count.get() + 1);
+        start_count.update(|count| count + 1);
         if start_count.get() == lost_at {
             disk.borrow_mut().retain(|key, _| key == "17");
         }

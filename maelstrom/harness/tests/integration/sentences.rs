@@ -239,7 +239,7 @@ impl Node for BufferingCounter {
         };
         let lock = json!({ "type": "cas", "key": "lock", "from": 0, "to": 1 });
         assert!(call(cx, lock).await.is_err());
-        self.sum.set(self.sum.get() + delta);
+        self.sum.update(|sum| sum + delta);
         Ok(json!({ "type": "add_ok" }))
     }
 }

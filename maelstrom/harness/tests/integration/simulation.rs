@@ -229,7 +229,7 @@ impl Node for TickCounter {
     async fn background(&self, _: &Context) {
         loop {
             tokio::time::sleep(ms(10)).await;
-            self.ticks.set(self.ticks.get() + 1);
+            self.ticks.update(|count| count + 1);
         }
     }
 }

@@ -178,8 +178,7 @@ impl ShopNode {
     /// Returns whether to inject `flaw` now. If the node has this flaw, the method returns `true` once every `period`
     /// calls. Otherwise it always returns `false`.
     fn should_inject(&self, flaw: Flaw, period: u64) -> bool {
-        self.injection_attempt_count
-            .set(self.injection_attempt_count.get() + 1);
+        self.injection_attempt_count.update(|count| count + 1);
         self.flaw == flaw && self.injection_attempt_count.get().is_multiple_of(period)
     }
 

@@ -99,7 +99,7 @@ pub(super) fn side(arguments: &[PathBuf], store: &Path) -> Result<Vec<NamedRun>>
     for argument in arguments {
         let runs = runs_within(argument);
         let latest = run_argument::latest_run(&runs);
-        let similar = latest.map(|run| similar_runs(run)).unwrap_or_default();
+        let similar = latest.map_or_default(|run| similar_runs(run));
         if similar.is_empty() {
             side.push(resolve(argument, store)?);
         } else if similar.len() < runs.len() {

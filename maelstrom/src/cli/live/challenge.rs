@@ -58,7 +58,7 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         title: format!("{requested_name}, simulated"),
         // The page's script expects the parameters under the name `question`.
         question: parameters,
-        requests: workload.map_or_else(Vec::new, |workload| workload.requests()),
+        requests: workload.map_or_default(|workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
     let mut book_process = BookProcess::start(&program)?;

@@ -297,8 +297,7 @@ pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Html {
         let cell = |test: &Test<'_>| {
             official_attempts
                 .get(&(student, *test))
-                .map(Attempt::to_markup)
-                .unwrap_or_default()
+                .map_or_default(Attempt::to_markup)
         };
         official_table.push(
             [html! { (student) }]

@@ -37,7 +37,7 @@ pub(super) fn render(comparison: &BuildComparison) -> Html {
     let tag = comparison.last_build().tags().first();
     let solutions = tag
         .filter(|tag| !tag.has_custom_options && comparison.solutions().next().is_none())
-        .map_or_else(Vec::new, |tag| Reference::solutions(&tag.suite));
+        .map_or_default(|tag| Reference::solutions(&tag.suite));
     let plot = |metric: Metric, title: &str| render_plot(comparison, &solutions, &metric, title);
     let latencies = comparison.latencies;
     html! {

@@ -495,7 +495,7 @@ fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
 }
 
 fn option_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
-    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, displayed_options);
+    let options = |run: &ComparedRun| run.record().map_or_default(displayed_options);
     let mut names: Vec<String> = Vec::new();
     for (name, _) in runs.iter().flat_map(options) {
         if !names.contains(&name) {

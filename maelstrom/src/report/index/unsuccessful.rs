@@ -56,7 +56,7 @@ fn error_kind(error: Option<&Value>) -> String {
         Some(Value::Vector(parts) | Value::List(parts)) => parts.first(),
         other => other,
     };
-    name.map_or_else(String::new, ToString::to_string)
+    name.map_or_default(ToString::to_string)
 }
 
 /// Renders the groups as a table, or nothing if every operation succeeded.

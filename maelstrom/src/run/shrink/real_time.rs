@@ -125,9 +125,7 @@ fn confirm_smallest<T>(
 /// Returns the kinds of fault, such as `partition`, that Eddy's diagnosis blames for the failure of `run`.
 fn faults_cited_as_causes(run: &Run) -> BTreeSet<String> {
     let explanation = run.results().diagnosis();
-    explanation.map_or_else(BTreeSet::new, |explanation| {
-        explanation.faults(run.history())
-    })
+    explanation.map_or_default(|explanation| explanation.faults(run.history()))
 }
 
 /// The state of the search for the smallest test.

@@ -30,7 +30,7 @@ const SKIP_CHECKS_VAR: &str = "MAELSTROM_SKIP_CHECKS";
 
 /// How long Maelstrom may take to reject an option or print its help. Its JVM needs about 20 s to start on an overloaded
 /// machine.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(60);
+const QUERY_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// An external program that Maelstrom depends on.
 #[derive(Debug)]

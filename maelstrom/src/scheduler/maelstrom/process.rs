@@ -83,8 +83,7 @@ fn working_directories_from_lsof(group: Pid) -> Vec<PathBuf> {
         .args(["-a", "-d", "cwd", "-F", "n", "-g"])
         .arg(group.as_raw_nonzero().to_string())
         .output()
-        .map(|output| output.stdout)
-        .unwrap_or_default();
+        .map_or_default(|output| output.stdout);
     String::from_utf8_lossy(&stdout)
         .lines()
         .filter_map(|line| line.strip_prefix('n').map(PathBuf::from))

@@ -123,7 +123,7 @@ pub(crate) fn to_csv(rankings: &[Ranking]) -> String {
                 };
                 let cell = |metric: &Option<Metric>| {
                     let value = metric.as_ref().and_then(|metric| row.value(metric));
-                    value.map(|value| rounded(value, 5)).unwrap_or_default()
+                    value.map_or_default(|value| rounded(value, 5))
                 };
                 let challenge = [suite.short_name().to_owned()].into_iter();
                 table.push(challenge.chain(description).chain(metrics.iter().map(cell)));

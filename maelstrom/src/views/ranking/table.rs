@@ -175,7 +175,7 @@ impl Ranking {
                 Row::Published(_, result) => metrics
                     .iter()
                     .map(|metric| result.values.get(metric))
-                    .map(|figure| figure.map(ToString::to_string).unwrap_or_default())
+                    .map(|figure| figure.map_or_default(ToString::to_string))
                     .collect(),
             };
             push(name(row), cells);

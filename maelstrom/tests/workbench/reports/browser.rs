@@ -14,7 +14,7 @@ use crate::limited::{self, find_program, skipped};
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
 /// The timeout for loading a page. It is long because the machine may be busy.
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// A directory that holds one run from an older version of Eddy (commit a77f602). In that run, the nodes `n0`, `n1` and
 /// `n2` are connected in a line, and values are lost because of partitions.

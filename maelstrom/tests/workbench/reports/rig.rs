@@ -40,7 +40,7 @@ impl Node for HostileNode {
                 Ok(json!({ "type": "broadcast_ok" }))
             }
             "read" => {
-                self.read_count.set(self.read_count.get() + 1);
+                self.read_count.update(|count| count + 1);
                 match self.read_count.get() % 3 {
                     0 => Err(Error::new(ErrorCode::TemporarilyUnavailable, HOSTILE_TEXT)),
                     _ => Ok(json!({ "type": "read_ok", "messages": [HOSTILE_TEXT] })),

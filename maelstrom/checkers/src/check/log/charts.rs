@@ -86,7 +86,7 @@ mod tests {
              2 invoke poll [[:poll]]
              2 ok poll [[:poll {\"k\" [[0 5]]}]]",
         );
-        let parsed = ParsedHistory::parse(&history, crate::check::log::Rules::Jepsen)
+        let parsed = ParsedHistory::parse(&history, crate::check::log::Variant::Jepsen)
             .ok()
             .expect("the history is well-formed");
         let counts: Vec<f64> = unseen_counts(&parsed)

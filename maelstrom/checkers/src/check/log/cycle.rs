@@ -3,7 +3,7 @@
 //! The graph has two kinds of edges. A *write-read* edge from A to B means that B polled a message
 //! that A sent. A *real-time* edge from A to B means that A completed successfully before B began.
 
-use super::Rules;
+use super::Variant;
 use super::anomaly::{Anomalies, Anomaly, ErrorType};
 use super::parsed::{Key, Message, OpId, ParsedHistory};
 use crate::check::txn::components::{Components, cyclic_components};
@@ -26,7 +26,7 @@ pub(super) struct Edge {
 /// reports the component and one short cycle in it. Prefers a cycle that has only write-read edges
 /// (`G1c`) to a cycle that also has real-time edges (`G1cRealtime`).
 ///
-/// With `Rules::Jepsen`, also reports an error if the history has operations but the graph has no
+/// With `Variant::Jepsen`, also reports an error if the history has operations but the graph has no
 /// edges.
 pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     let ops = &parsed.ops;
@@ -50,7 +50,7 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         }
     });
     let has_no_dependencies = graph.is_empty() && real_time.is_empty() && parsed.has_operations;
-    if has_no_dependencies && parsed.rules == Rules::Jepsen {
+    if has_no_dependencies && parsed.rules == Variant::Jepsen {
         anomalies.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for scc in cyclic_components(&graph, &real_time) {

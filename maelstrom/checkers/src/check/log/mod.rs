@@ -137,7 +137,7 @@ impl Analysis for LogAnalysis {
     }
 
     fn charts(&self, history: &History) -> Vec<Chart> {
-        ParsedHistory::parse(history, Rules::Jepsen)
+        ParsedHistory::parse(history, Variant::Jepsen)
             .map_or(Vec::new(), |parsed| charts::build_charts(&parsed))
     }
 }
@@ -176,13 +176,13 @@ impl Uncheckable {
 ///   could explain. There are two such anomalies: a message appears at two offsets, or a message
 ///   was polled although its send failed.
 pub fn check(history: &History) -> LogAnalysis {
-    check_with_rules(history, Rules::Jepsen)
+    check_with_rules(history, Variant::Jepsen)
 }
 
 /// Selects what to do where Jepsen's checker deviates from Jepsen's own definitions of the
 /// anomalies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Rules {
+pub enum Variant {
     /// Follow Jepsen's checker, so that a history gets the same verdict as in Maelstrom.
     #[default]
     Jepsen,
@@ -191,7 +191,7 @@ pub enum Rules {
 }
 
 /// Checks a history under the given rules.
-pub fn check_with_rules(history: &History, rules: Rules) -> LogAnalysis {
+pub fn check_with_rules(history: &History, rules: Variant) -> LogAnalysis {
     analyze(history, rules).unwrap_or_else(|Uncheckable { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),
@@ -224,12 +224,12 @@ fn phantom_analysis(phantom: &Phantom<'_>) -> LogAnalysis {
     }
 }
 
-fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> {
+fn analyze(history: &History, rules: Variant) -> Result<LogAnalysis, Uncheckable> {
     let parsed = &ParsedHistory::parse(history, rules)?;
     if let Some(phantom) = delivery::find_phantom(parsed) {
         return match rules {
-            Rules::Jepsen => Err(phantom.to_uncheckable()),
-            Rules::Definition => Ok(phantom_analysis(&phantom)),
+            Variant::Jepsen => Err(phantom.to_uncheckable()),
+            Variant::Definition => Ok(phantom_analysis(&phantom)),
         };
     }
     let orders = &order::version_orders(parsed)?;
@@ -240,7 +240,7 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
     reject_repeated_send(parsed, &errors)?;
 
     let is_invalid = errors.keys().any(|error| error.invalidates());
-    let jepsen_crash = if rules == Rules::Jepsen {
+    let jepsen_crash = if rules == Variant::Jepsen {
         delivery::find_never_read_key(parsed)
     } else {
         None

@@ -5,7 +5,7 @@
 //! Keys are interned as small integers, and so are the messages of each key. The information about
 //! a message can therefore be found by indexing a vector, however large the offsets are.
 
-use super::Rules;
+use super::Variant;
 use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -22,7 +22,7 @@ pub(super) type OpId = usize;
 pub(super) struct ParsedHistory<'h> {
     /// Selects one of two ways to check: imitate Jepsen's checker, or follow the definitions of the
     /// anomalies strictly.
-    pub(super) rules: Rules,
+    pub(super) rules: Variant,
     pub(super) ops: Vec<LogOp<'h>>,
     /// The keys as they appear in the history, indexed by `Key`.
     pub(super) key_values: Interner<'h>,

@@ -2,7 +2,7 @@
 //! messages are interned as small integers.
 
 use super::parsed::{Key, KeyInfo, LogOp, ParsedHistory, Record, RecordsByKey};
-use super::{Rules, Uncheckable};
+use super::{Uncheckable, Variant};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -20,7 +20,7 @@ impl<'h> ParsedHistory<'h> {
     /// Returns an error that names the first operation whose value is malformed.
     pub(super) fn parse(
         history: &'h History,
-        rules: Rules,
+        rules: Variant,
     ) -> Result<ParsedHistory<'h>, Uncheckable> {
         let mut parsed = ParsedHistory {
             rules,
@@ -70,9 +70,9 @@ impl<'h> ParsedHistory<'h> {
             }
             // After a `subscribe` or a `crash`, a consumer may resume at any offset. Treat both
             // like an `assign` with no keys, which makes the checker forget the consumer's
-            // positions. Only `Rules::Definition`, the strict mode, does this. The other mode
+            // positions. Only `Variant::Definition`, the strict mode, does this. The other mode
             // imitates Jepsen's checker and ignores these operations.
-            "subscribe" | "crash" if self.rules == Rules::Definition => {
+            "subscribe" | "crash" if self.rules == Variant::Definition => {
                 op.assigned_keys = Some(Box::default());
             }
             f if is_transactional(f) => {

@@ -5,13 +5,13 @@
 //! poll with the first message of the same process's next poll. Sends are checked like polls, both
 //! within and between operations. A message is ignored if its place in the log is unknown.
 //!
-//! There are two variants of the check. `Rules::Jepsen` imitates Jepsen's checker.
-//! `Rules::Definition` strictly follows the definitions of the anomalies. The two differ because
+//! There are two variants of the check. `Variant::Jepsen` imitates Jepsen's checker.
+//! `Variant::Definition` strictly follows the definitions of the anomalies. The two differ because
 //! Jepsen's checker sometimes deviates from those definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Rules;
+use super::Variant;
 use super::anomaly::{Anomalies, ErrorType, ViolationKind};
 use super::order::VersionOrder;
 use super::parsed::{Key, LogOp, Message, OpId, ParsedHistory, Record, RecordsByKey};
@@ -26,7 +26,7 @@ struct ProgressRules {
     /// not, the operation is not compared with that position either.
     may_advance_position: fn(Kind) -> bool,
     /// Whether an assignment (an operation that sets the keys to poll) can reset a process's
-    /// position. `Rules::Jepsen` ignores this field and always allows the reset.
+    /// position. `Variant::Jepsen` ignores this field and always allows the reset.
     is_reset_by_assignment: bool,
     within_operation: JumpErrors,
     between_operations: JumpErrors,
@@ -117,11 +117,11 @@ struct JumpChecker<'a, 'h> {
 
 impl JumpChecker<'_, '_> {
     fn is_jepsen(&self) -> bool {
-        self.parsed.rules == Rules::Jepsen
+        self.parsed.rules == Variant::Jepsen
     }
 
     /// Updates a process's positions if `op` is an assignment. The process keeps its positions only
-    /// for the assigned keys. Under `Rules::Definition`, an assignment clears all positions if it
+    /// for the assigned keys. Under `Variant::Definition`, an assignment clears all positions if it
     /// rewinds the process to the beginning of the logs.
     fn apply_assignment(&self, op: &LogOp<'_>, positions: &mut BTreeMap<Key, Position>) {
         let Some(keys) = &op.assigned_keys else {
@@ -165,7 +165,7 @@ impl JumpChecker<'_, '_> {
                     self.progress_rules.between_operations,
                 );
             }
-            // Under `Rules::Definition`, an operation updates the position only if it succeeded and
+            // Under `Variant::Definition`, an operation updates the position only if it succeeded and
             // has messages. Jepsen also updates the position after an empty poll or a send with an
             // unknown outcome. As a result, Jepsen can miss a jump across such an operation. Jepsen
             // also reports a false anomaly if a send with an unknown outcome takes effect after the

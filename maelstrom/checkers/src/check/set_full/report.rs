@@ -83,9 +83,7 @@ pub(super) fn analyze(
             .collect(),
         stable_latencies: sorted(stable.iter().map(|(latency, _)| *latency)),
         stable_latency_upper_bounds: stable_latency_bounds(history, &stable),
-        connected_latencies: cluster
-            .map(|cluster| cluster.measure(history, &stable))
-            .unwrap_or_default(),
+        connected_latencies: cluster.map_or_default(|cluster| cluster.measure(history, &stable)),
         lost_latencies: sorted(lost.iter().map(lost_latency)),
         contradictions,
         explanation,

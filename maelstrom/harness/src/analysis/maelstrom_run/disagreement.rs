@@ -28,8 +28,7 @@ const STRICTER_RULES: [(&str, &str); 2] = [
 /// Eddy's check lacked.
 pub(crate) fn adopt_maelstrom_verdict(results: &mut Results, stored: &Value, missing: &[String]) {
     let finding = failed_checkers(stored)
-        .map(|checkers| format!("Maelstrom reports {checkers}. "))
-        .unwrap_or_default();
+        .map_or_default(|checkers| format!("Maelstrom reports {checkers}. "));
     let note = format!(
         "{finding}Maelstrom's verdict stands. Eddy could not check the whole run, because {}.",
         missing.join(", and ")

@@ -152,7 +152,7 @@ impl Reader<'_> {
 
     fn read_own_run(&self, history: History, gap: Option<String>) -> Run {
         let directory = self.source.directory();
-        let mut warnings = directory.map_or_else(Vec::new, RunDirectory::warnings);
+        let mut warnings = directory.map_or_default(RunDirectory::warnings);
         let mut derived = audit_history(&**self.workload, &history, self.settings);
         derived.retain(|warning| warnings.iter().all(|known| known.kind != warning.kind));
         warnings.append(&mut derived);

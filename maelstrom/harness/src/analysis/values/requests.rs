@@ -68,9 +68,8 @@ pub(super) fn client_values(
             Some(request) if request.kind == Kind::Invoke => {
                 written_values(workload, value_kind, request)
             }
-            None => operation_of_message(workload, table, row).map_or_else(Vec::new, |request| {
-                written_values(workload, value_kind, &request)
-            }),
+            None => operation_of_message(workload, table, row)
+                .map_or_default(|request| written_values(workload, value_kind, &request)),
             _ => Vec::new(),
         };
         for value in values {

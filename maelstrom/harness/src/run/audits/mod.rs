@@ -114,7 +114,7 @@ impl Audits {
     pub(super) fn nodes_owing_replies(&self) -> Vec<usize> {
         self.requests
             .as_ref()
-            .map_or_else(Vec::new, Requests::nodes_owing_replies)
+            .map_or_default(Requests::nodes_owing_replies)
     }
 
     pub(crate) fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {

@@ -135,7 +135,7 @@ fn run_echo(script: impl Fn(u64, &Json, Json) -> Vec<String>) -> Outcome {
         if is_init(message) {
             return vec![reply_to(message, json!({})).to_string()];
         }
-        request_count.set(request_count.get() + 1);
+        request_count.update(|count| count + 1);
         let correct_reply = reply_to(message, json!({ "echo": message["body"]["echo"] }));
         script(request_count.get(), message, correct_reply)
     })

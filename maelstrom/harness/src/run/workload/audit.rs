@@ -73,7 +73,7 @@ impl<'a> CompletedRun<'a> {
         format!(
             "operation {}{} at {}",
             operation.index,
-            node.map_or_else(String::new, |node| format!(" on {node}")),
+            node.map_or_default(|node| format!(" on {node}")),
             format_seconds(operation.time)
         )
     }

@@ -68,7 +68,7 @@ impl<'a> Decoder<'a> {
     /// Returns what an entry of the history [writes and reads](Workload::effects), in order.
     pub(crate) fn effects(self, operation: &Operation) -> Vec<Effect<'_>> {
         self.definition
-            .map_or_else(Vec::new, |workload| workload.effects(operation))
+            .map_or_default(|workload| workload.effects(operation))
     }
 
     /// Returns the writes among the [effects](Decoder::effects) of an entry.

@@ -40,5 +40,5 @@ pub(super) fn ok_value(completion: Option<&Operation>) -> Option<&Value> {
 
 /// Returns a field of a map in words, or an empty string if it is missing.
 pub(super) fn field(map: &Value, name: &str) -> String {
-    map.get(name).map(Value::to_prose).unwrap_or_default()
+    map.get(name).map_or_default(Value::to_prose)
 }

@@ -40,7 +40,7 @@ impl Settings {
             nodes,
             rate: 5.0,
             latency: Duration::ZERO,
-            time_limit: Duration::from_secs(60),
+            time_limit: Duration::from_mins(1),
             availability: None,
             options: Options::defaults(&workload.options()),
         }

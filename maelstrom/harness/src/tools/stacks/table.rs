@@ -195,7 +195,7 @@ impl NodeStacks {
         Row {
             count: counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
             call: stack.call.clone(),
-            location: frame.map(Frame::location).unwrap_or_default(),
+            location: frame.map_or_default(Frame::location),
             details: details.join("   "),
         }
     }

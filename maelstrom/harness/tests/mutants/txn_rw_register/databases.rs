@@ -214,7 +214,7 @@ pub(super) struct StaleReplica {
 
 impl Database for StaleReplica {
     async fn execute(&self, txn: &mut [MicroOp], _: &Context) -> Result<()> {
-        self.txn_count.set(self.txn_count.get() + 1);
+        self.txn_count.update(|count| count + 1);
         if self.txn_count.get().is_multiple_of(20) {
             self.replica.replace(self.registers.borrow().clone());
         }

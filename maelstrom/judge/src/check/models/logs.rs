@@ -48,8 +48,8 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
         ));
     }
     // Jepsen's checker sometimes deviates from Jepsen's own definitions of the anomalies.
-    // `Rules::Definition` follows the definitions.
-    let analysis = Box::new(log::check_with_rules(history, log::Rules::Definition));
+    // `Variant::Definition` follows the definitions.
+    let analysis = Box::new(log::check_with_rules(history, log::Variant::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
     // `Unseen` means that an acknowledged message never appeared in a poll. If that is the only

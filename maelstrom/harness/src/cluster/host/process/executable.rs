@@ -31,7 +31,7 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     if is_native || can_run_under_emulation(program) {
         return None;
     }
-    let processor = arch.map(|arch| format!(" on {arch}")).unwrap_or_default();
+    let processor = arch.map_or_default(|arch| format!(" on {arch}"));
     Some(format!(
         "it is a binary for {}{processor}, and this is {} on {ARCH}. {}",
         os_name(os),

@@ -45,7 +45,7 @@ pub(super) struct SpinDetector {
 impl SpinDetector {
     /// Begins a new instant.
     pub(super) fn advance_instant(&self) {
-        self.current_instant.set(self.current_instant.get() + 1);
+        self.current_instant.update(|count| count + 1);
         self.spinning_node.set(None);
     }
 

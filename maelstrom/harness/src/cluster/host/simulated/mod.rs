@@ -330,8 +330,8 @@ impl SimulatedHost {
                 Ok(Some(Event::Line { node, line }))
             }
             OutputKind::Exited(error_message) => {
-                let cause = error_message
-                    .map_or_else(String::new, |error_message| format!(": {error_message}"));
+                let cause =
+                    error_message.map_or_default(|error_message| format!(": {error_message}"));
                 let report = format!(
                     "Node {} ended before the test was over{cause}",
                     self.names[node]

@@ -282,7 +282,7 @@ impl MessageTable {
         let kind: Option<Text<'_>> = header
             .kind
             .and_then(|kind| serde_json::from_str(kind.get()).ok());
-        let kind = kind.map(|kind| kind.0).unwrap_or_default();
+        let kind = kind.map_or_default(|kind| kind.0);
         let row = self.rows.len();
         let in_reply_to = parse_number(header.in_reply_to);
         let answered = self

@@ -79,7 +79,7 @@ pub(super) use traffic::TrafficCounts;
 
 /// The cluster is considered stuck after this long without progress. The value leaves room for a
 /// dozen elections, even with an election timeout of 5 s.
-const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A real-time run gives up after this long without progress, because a person is waiting for the result. That proves
 /// nothing: a correct node may repair its peers only twice a minute.

@@ -301,7 +301,7 @@ impl Wait {
             nodes: last.iter().map(|result| result.node).collect(),
             request_type: request_type.to_owned(),
             tally,
-            reason: reply.map(format_reason).unwrap_or_default(),
+            reason: reply.map_or_default(format_reason),
         }
     }
 

@@ -144,8 +144,7 @@ impl RecoveryCheck<'_, '_> {
         let mut round = WriteRound {
             request_type: results
                 .first()
-                .map(|result| result.request_type.clone())
-                .unwrap_or_default(),
+                .map_or_default(|result| result.request_type.clone()),
             accepting_nodes: Vec::new(),
             failed: Vec::new(),
             duration: results

@@ -54,7 +54,7 @@ impl MaelstromFailure {
             .lines()
             .take_while(|line| !line.starts_with("\tat "))
             .collect();
-        let cause = bad_line.map_or_else(String::new, |warning| format!("{}. ", warning.first));
+        let cause = bad_line.map_or_default(|warning| format!("{}. ", warning.first));
         Some(MaelstromFailure::Node(cause + lines.join("\n").trim_end()))
     }
 

@@ -40,7 +40,7 @@ const EXCERPT_BYTES: u64 = 256 * 1024;
 /// A Maelstrom run is assumed to be in progress until its log has been idle for this long. (Eddy holds a file lock
 /// while a run is in progress, but Maelstrom does not.) The limit is generous, because even a healthy run has silent
 /// periods. For example, Maelstrom waits 10 s before the final reads, and is silent while it checks the history.
-const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
+const MAX_LOG_IDLE_TIME: Duration = Duration::from_mins(1);
 
 /// The names of the workload-specific options.
 const WORKLOAD_OPTIONS: [&str; 4] = [

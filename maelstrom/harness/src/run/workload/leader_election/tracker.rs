@@ -96,7 +96,7 @@ impl Tracker for LeaderTracker {
                 Some(None) => "no leader, or no answer".to_owned(),
                 Some(Some((leader, term))) => format!("{leader}, term {term}"),
             };
-            let age = reply.map_or_else(String::new, |reply| format_age(now, reply.at));
+            let age = reply.map_or_default(|reply| format_age(now, reply.at));
             Row {
                 is_wrong: claims.len() > 1 && claims.iter().any(|(leader, _)| *leader == node),
                 ..Row::new([node.clone(), leader_text, age])

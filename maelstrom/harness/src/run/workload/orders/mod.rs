@@ -33,7 +33,7 @@ use generator::{OrderIds, TrafficGenerator};
 pub use check::OrdersAnalysis;
 
 /// The time limit of the final phase. Every node must answer all final reads within this time.
-const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(60);
+const FINAL_PHASE_LIMIT: Duration = Duration::from_mins(1);
 
 /// The names of the read-only operations.
 const READ_FUNCTIONS: [&str; 3] = ["status", "stock", "statistics"];

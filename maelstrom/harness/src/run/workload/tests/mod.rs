@@ -75,7 +75,7 @@ fn run(
     harness.run_phase(main.as_mut(), Duration::from_secs(seconds));
     if let Some(mut phase) = final_phase {
         harness.now += Duration::from_secs(10);
-        let end = harness.now + phase.limit.unwrap_or(Duration::from_secs(3600));
+        let end = harness.now + phase.limit.unwrap_or(Duration::from_hours(1));
         harness.run_phase(phase.generator.as_mut(), end);
     }
     harness.history

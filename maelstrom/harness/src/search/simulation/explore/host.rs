@@ -28,7 +28,7 @@ const STEP_DURATION: Duration = Duration::from_millis(1);
 const TIMEOUT_STEP_MAX: Duration = Duration::from_secs(10);
 
 /// If the nodes run freely for this long without producing an event, the run is considered stuck.
-const FREE_RUN_MAX: Duration = Duration::from_secs(3600);
+const FREE_RUN_MAX: Duration = Duration::from_hours(1);
 
 /// The maximum number of steps in an interleaving.
 const STEPS_MAX: usize = 400;

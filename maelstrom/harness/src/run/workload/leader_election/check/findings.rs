@@ -62,12 +62,7 @@ pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], hi
 }
 
 fn describe_tenure(tenure: &Tenure, history: &History) -> String {
-    let cite_claim = |index: usize| {
-        history
-            .get(index)
-            .map(cite_without_process)
-            .unwrap_or_default()
-    };
+    let cite_claim = |index: usize| history.get(index).map_or_default(cite_without_process);
     let first = cite_claim(tenure.first_claim);
     let last = cite_claim(tenure.last_claim);
     let Tenure { leader, term, .. } = tenure;

@@ -201,7 +201,7 @@ fn verdict_matches_an_exhaustive_search() {
         let settings = Settings::new(&Orders, vec!["n0".to_owned()]);
         let analysis = check(&history(&text), &settings);
         let is_valid = analysis.verdict() != Verdict::Invalid;
-        invalid_count.set(invalid_count.get() + u32::from(!is_valid));
+        invalid_count.update(|count| count + u32::from(!is_valid));
         let expected = is_linearizable(&Shop::default(), &calls);
         prop_assert_eq!(is_valid, expected, "{}\n{:#?}", text, analysis.findings());
         Ok(())

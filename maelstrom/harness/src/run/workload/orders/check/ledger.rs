@@ -101,7 +101,7 @@ pub(super) struct Line<'a> {
 
 /// A reply that shows whether an order was accepted or rejected.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Evidence<'a> {
+pub(super) struct Witness<'a> {
     pub decision: Decision,
     pub completion: &'a Operation,
 }
@@ -112,7 +112,7 @@ pub(super) struct Order<'a> {
     pub lines: Vec<Line<'a>>,
     pub attempts: Attempts<'a>,
     /// The replies that show whether the order was accepted or rejected, earliest first.
-    pub evidence: Vec<Evidence<'a>>,
+    pub evidence: Vec<Witness<'a>>,
     /// The IDs of the payments that were sent for this order.
     pub payments: Vec<&'a str>,
     /// The successful reads of the order's status.
@@ -121,7 +121,7 @@ pub(super) struct Order<'a> {
 
 impl Order<'_> {
     /// Returns the first reply that shows `decision`.
-    pub(super) fn evidence_for(&self, decision: Decision) -> Option<&Evidence<'_>> {
+    pub(super) fn evidence_for(&self, decision: Decision) -> Option<&Witness<'_>> {
         self.evidence
             .iter()
             .find(|evidence| evidence.decision == decision)
@@ -298,7 +298,7 @@ impl<'a> Order<'a> {
             "rejected" => Decision::Rejected,
             _ => return,
         };
-        self.evidence.push(Evidence {
+        self.evidence.push(Witness {
             decision,
             completion,
         });

@@ -125,7 +125,7 @@ fn orders_per_second(history: &History) -> f64 {
 
 /// Returns a product's stock over time. A restock or a sale counts from its first reply.
 fn stock_series(history: &History, ledger: &Ledger<'_>, product: &str) -> Series {
-    let time_of = |index: usize| history.get(index).map(|op| op.time).unwrap_or_default();
+    let time_of = |index: usize| history.get(index).map_or_default(|op| op.time);
     let mut changes: Vec<(Duration, i64)> = Vec::new();
     for restock in ledger.restocks.values().filter(|r| r.product == product) {
         if let Some(index) = restock.attempts.first_reply_index() {
