@@ -6,6 +6,8 @@
 //! certain adds plus the sum of any subset of the uncertain adds. Earlier reads are not checked,
 //! because an eventually consistent counter may return stale values.
 
+use std::fmt;
+
 use super::findings::indented;
 use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
@@ -16,6 +18,10 @@ use crate::history::{History, Kind, Operation};
 /// unknown. In the worst case, no ranges can be merged, and each uncertain add doubles the number
 /// of ranges.
 const MAX_RANGES: usize = 1 << 18;
+
+/// [`PossibleSums`] keeps at most this many ranges, because each add takes a pass over them. The
+/// workloads' small deltas soon merge into one range. Only manual requests leave many gaps.
+const MAX_POSSIBLE_RANGES: usize = 64;
 
 /// An explanation lists at most this many wrong reads, and at most this many acceptable ranges.
 const MAX_LISTED_ITEMS: usize = 8;
@@ -98,11 +104,7 @@ pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
         while remaining > 0 {
             group_size = remaining.min(group_size);
             let delta = equal_deltas[0] * group_size as i128;
-            let shifted = ranges
-                .iter()
-                .map(|(lo, hi)| (lo + delta, hi + delta))
-                .collect();
-            ranges = union(&ranges, shifted);
+            ranges = with_optional_delta(&ranges, delta);
             if ranges.len() > MAX_RANGES {
                 return None;
             }
@@ -111,6 +113,52 @@ pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
         }
     }
     Some(ranges)
+}
+
+/// The values that a read may return while a counter converges: the sum of any subset of the adds
+/// so far. If those sums have too many gaps to track, the values in the gaps count too.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct PossibleSums {
+    ranges: Vec<(i128, i128)>,
+}
+
+impl Default for PossibleSums {
+    fn default() -> PossibleSums {
+        PossibleSums {
+            ranges: vec![(0, 0)],
+        }
+    }
+}
+
+impl PossibleSums {
+    /// Records an add that later reads may or may not count.
+    pub fn add(&mut self, delta: i64) {
+        self.ranges = with_optional_delta(&self.ranges, delta.into());
+        if let [(lowest, _), .., (_, highest)] = self.ranges[..]
+            && self.ranges.len() > MAX_POSSIBLE_RANGES
+        {
+            self.ranges = vec![(lowest, highest)];
+        }
+    }
+
+    /// Returns whether `value` is an integer and one of the sums.
+    pub fn contains(&self, value: &Value) -> bool {
+        is_acceptable(value, &self.ranges)
+    }
+}
+
+impl fmt::Display for PossibleSums {
+    /// Formats the first few ranges, as in `0 or 3 to 8`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&describe_ranges(&self.ranges))
+    }
+}
+
+/// Returns the ranges of the sums that are possible after an add that may or may not count.
+fn with_optional_delta(ranges: &[(i128, i128)], delta: i128) -> Vec<(i128, i128)> {
+    let shifted = ranges.iter().map(|(lo, hi)| (lo + delta, hi + delta));
+    union(ranges, shifted.collect())
 }
 
 /// Returns the union of two ascending lists of ranges. Adjacent and overlapping ranges are merged.

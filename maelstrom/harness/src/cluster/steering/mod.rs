@@ -28,6 +28,9 @@ use crate::tools::limits::MILLISECONDS;
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{InteractiveSteering, IssuedCommand, Response, Steering};
 
+/// If a manual request is not one of the workload's operations, the history records it under this function name (`:f`).
+pub(crate) const MANUAL_REQUEST_FUNCTION: &str = "request";
+
 /// A command that acts on a running cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]

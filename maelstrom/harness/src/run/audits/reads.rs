@@ -1,24 +1,23 @@
-//! Detects two kinds of impossible reads that Maelstrom's checkers do not report. One is a read of a value that nobody
-//! wrote. The other is a read that does not see an earlier write of its own transaction.
+//! Detects two kinds of impossible reads that Maelstrom's checkers do not report.
 //!
-//! A counter only has to converge, so its reads before the final ones may miss additions or count them twice.
-//! `unwritten-value` reports a read outside the range of such sums.
+//! `unwritten-value` has one rule for sets, logs, counters and transactions: a read may return only what the writes
+//! that began before its end can explain. It may miss any of them. A write that definitely failed explains nothing,
+//! except in a transaction, where the consistency model decides whether aborted reads are allowed. Plain registers need
+//! no audit, because linearizability implies the rule.
 //!
-//! `own-write-missed` allows the read to return the write of a concurrent transaction or of another node, as read
-//! uncommitted does.
+//! `own-write-missed` is a read that does not see an earlier write of its own transaction. The read may return the
+//! write of a concurrent transaction or of another node, as read uncommitted allows.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use crate::cluster::steering::MANUAL_REQUEST_FUNCTION;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::run::check::counter::PossibleSums;
 use crate::run::observer::Observer;
 use crate::run::warning::{Subject, Warning, WarningKind, json_excerpt};
-use crate::run::workload::{Audit, CompletedRun, DataModel, Effect, as_integer, normalize};
-
-/// How many times a read of a counter may count an addition. A counter only has to converge, and a correct node can
-/// briefly count an addition both in its buffer and in the stored sum.
-const MAX_TIMES_COUNTED: i128 = 2;
+use crate::run::workload::{Audit, CompletedRun, DataModel, Effect, normalize};
 
 pub(super) struct ImpossibleReads;
 
@@ -36,7 +35,7 @@ impl Audit for ImpossibleReads {
             findings: BTreeMap::new(),
         };
         match model {
-            DataModel::Set => check.check_set_reads(),
+            DataModel::Set | DataModel::Logs => check.check_element_reads(),
             DataModel::Counter => check.check_counter_reads(),
             _ if model.is_transactional() => check.check_transactions(),
             _ => {}
@@ -45,12 +44,12 @@ impl Audit for ImpossibleReads {
     }
 }
 
-/// The elements that clients have tried to add to a set.
+/// The elements that clients may have added to a set or a log.
 #[derive(Default)]
 struct AddedElements<'a> {
-    all: BTreeSet<Cow<'a, Value>>,
-    /// Every integer from 0 to just below this one has been added. A run reads millions of elements, and nearly all of
-    /// them are in that range, so they need no lookup.
+    all: foldhash::HashSet<Cow<'a, Value>>,
+    /// Every integer from 0 to just below this one has been added. A run reads millions of elements of a set, and nearly
+    /// all of them are in that range, so they need no lookup.
     first_missing_integer: i64,
 }
 
@@ -68,6 +67,23 @@ impl<'a> AddedElements<'a> {
     }
 }
 
+/// A read or a write within a transaction.
+#[derive(Clone, Copy)]
+struct Step<'a> {
+    invocation: &'a Operation,
+    /// The number of earlier steps in the transaction.
+    position: usize,
+}
+
+impl Step<'_> {
+    fn follows_in_same_transaction(self, other: Step<'_>) -> bool {
+        self.invocation.index == other.invocation.index && self.position > other.position
+    }
+}
+
+/// The steps that have written each pair of key and value. Only manual requests write a pair twice.
+type Writers<'a> = BTreeMap<(&'a Value, Cow<'a, Value>), Vec<Step<'a>>>;
+
 struct ReadCheck<'a> {
     run: &'a CompletedRun<'a>,
     model: DataModel,
@@ -75,63 +91,71 @@ struct ReadCheck<'a> {
 }
 
 impl<'a> ReadCheck<'a> {
-    /// Returns each write when it is invoked and each read when it succeeds, with its history entry.
-    fn attempted_writes_and_successful_reads(
+    /// Returns the clients' entries up to the first manual request that is not an operation of the workload. Such a
+    /// request may write anything, so no later read is impossible.
+    fn entries(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
+        self.run
+            .history
+            .iter()
+            .take_while(|entry| entry.is_client() || entry.f != MANUAL_REQUEST_FUNCTION)
+            .filter(|entry| entry.is_client())
+    }
+
+    /// Returns each write when it is invoked, unless it is going to fail, and each read when it succeeds.
+    fn possible_writes_and_successful_reads(
         &self,
     ) -> impl Iterator<Item = (&'a Operation, Effect<'a>)> + use<'a> {
         let run = self.run;
-        let entries = run.history.clients();
-        entries
+        self.entries()
             .flat_map(|entry| std::iter::repeat(entry).zip(run.workload.effects(entry)))
             .filter(|(entry, effect)| match entry.kind {
-                Kind::Invoke => effect.is_write(),
+                Kind::Invoke => effect.is_write() && failure_of(run, entry).is_none(),
                 Kind::Ok => effect.is_read(),
                 Kind::Fail | Kind::Info => false,
             })
     }
 
-    /// A read of a set may return only elements that some client has tried to add by then.
-    fn check_set_reads(&mut self) {
-        let mut added = AddedElements::default();
-        for (entry, effect) in self.attempted_writes_and_successful_reads() {
+    /// A read of a set or a log may return only elements that were added to it.
+    fn check_element_reads(&mut self) {
+        let run = self.run;
+        let mut added_by_key: foldhash::HashMap<&Value, AddedElements<'_>> = Default::default();
+        let mut last_reported = None;
+        for (entry, effect) in self.possible_writes_and_successful_reads() {
+            let added = added_by_key.entry(effect.key).or_default();
             if effect.is_write() {
                 added.insert(effect.value);
                 continue;
             }
             let elements = self.model.values_in(effect.value);
-            if let Some(element) = elements.iter().find(|element| !added.contains(element)) {
-                self.report(WarningKind::UnwrittenValue, entry, effect.key, || {
-                    format!(
-                        "returned value {}, which no client had added",
-                        json_excerpt(element)
-                    )
+            // A poll has an effect for each message, but counts as one read.
+            if let Some(element) = elements.iter().find(|element| !added.contains(element))
+                && last_reported.replace(entry.index) != Some(entry.index)
+            {
+                self.count(WarningKind::UnwrittenValue, || {
+                    unwritten_element_warning(run, entry, effect.key, element)
                 });
             }
         }
     }
 
-    /// A read of a counter must be within reach of the additions that clients have tried by then. The workload's checker
-    /// checks the final reads.
+    /// A read of a counter must return the sum of some of the adds. The workload's checker has a stricter rule for the
+    /// final reads.
     fn check_counter_reads(&mut self) {
-        let mut lowest = 0_i128;
-        let mut highest = 0_i128;
-        for (entry, effect) in self.attempted_writes_and_successful_reads() {
+        let mut sums = PossibleSums::default();
+        for (entry, effect) in self.possible_writes_and_successful_reads() {
             if effect.is_write() {
-                // No range is known after a delta beyond 64 bits. Only a manual request has one.
-                let Some(delta) = as_integer(effect.value).map(i128::from) else {
+                // No sum is known after a delta that is not a 64-bit integer. Only a manual request has one.
+                let Some(delta) = effect.value.as_int() else {
                     return;
                 };
-                lowest += delta.min(0);
-                highest += delta.max(0);
-                continue;
-            }
-            let tolerated =
-                (lowest * MAX_TIMES_COUNTED) as f64..=(highest * MAX_TIMES_COUNTED) as f64;
-            let sum = effect.value.as_number();
-            if !entry.is_final() && sum.is_some_and(|sum| !tolerated.contains(&sum)) {
+                sums.add(delta);
+            } else if !entry.is_final()
+                && !effect.value.is_nil()
+                && !sums.contains(&normalize(effect.value))
+            {
                 self.report(WarningKind::UnwrittenValue, entry, effect.key, || {
                     format!(
-                        "returned {}, but the additions until then allow only sums from {lowest} to {highest}",
+                        "returned {}, but the adds that had begun explain only {sums}",
                         json_excerpt(effect.value)
                     )
                 });
@@ -140,47 +164,63 @@ impl<'a> ReadCheck<'a> {
     }
 
     fn check_transactions(&mut self) {
-        // Maps each `(key, value)` pair to the invocation of the transaction that wrote it.
-        let mut writers: BTreeMap<(&Value, Cow<'_, Value>), &Operation> = BTreeMap::new();
-        for txn in self.run.history.clients() {
+        let mut writers = Writers::new();
+        for txn in self.entries() {
             match txn.kind {
                 Kind::Invoke => {
-                    let writes = self
-                        .run
-                        .workload
-                        .effects(txn)
-                        .into_iter()
-                        .filter(Effect::is_write);
-                    writers.extend(writes.map(|write| ((write.key, normalize(write.value)), txn)));
+                    for (step, effect) in self.steps(txn) {
+                        if effect.is_write() {
+                            let pair = (effect.key, normalize(effect.value));
+                            writers.entry(pair).or_default().push(step);
+                        }
+                    }
                 }
                 Kind::Ok => self.check_transaction(txn, &writers),
-                _ => {}
+                Kind::Fail | Kind::Info => {}
             }
         }
+    }
+
+    /// Returns the steps in the invocation or the completion of a transaction.
+    fn steps(&self, txn: &'a Operation) -> impl Iterator<Item = (Step<'a>, Effect<'a>)> + use<'a> {
+        let invocation = self.run.history.invocation(txn).unwrap_or(txn);
+        let steps = (0..).map(move |position| Step {
+            invocation,
+            position,
+        });
+        steps.zip(self.run.workload.effects(txn))
     }
 
     /// Checks the reads of one successful transaction.
     ///
     /// A read of a list must contain the transaction's latest append to that list. A read of a register must return the
     /// transaction's latest write, unless another transaction may have overwritten that write.
-    fn check_transaction(
-        &mut self,
-        txn: &'a Operation,
-        writers: &BTreeMap<(&'a Value, Cow<'a, Value>), &'a Operation>,
-    ) {
+    fn check_transaction(&mut self, txn: &'a Operation, writers: &Writers<'a>) {
         let mut own_writes: BTreeMap<&Value, &Value> = BTreeMap::new();
-        for effect @ Effect { key, value, .. } in self.run.workload.effects(txn) {
+        for (read, effect @ Effect { key, value, .. }) in self.steps(txn) {
             if effect.is_write() {
                 own_writes.insert(key, value);
                 continue;
             }
             let values = self.model.values_in(value);
-            let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
-            if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
+            let writes_of = |value: &'a Value| {
+                let writes = writers.get(&(key, normalize(value)));
+                writes.map_or_default(Vec::as_slice)
+            };
+            let is_later = |write: &Step<'_>| write.follows_in_same_transaction(read);
+            if let Some(unwritten) = values
+                .iter()
+                .find(|value| writes_of(value).iter().all(is_later))
+            {
+                let reason = if writes_of(unwritten).is_empty() {
+                    "which no transaction had written"
+                } else {
+                    "which only a later step of the same transaction writes"
+                };
                 self.report(WarningKind::UnwrittenValue, txn, key, || {
                     format!(
-                        "read value {} from key {}, which no transaction had written",
-                        json_excerpt(unwritten_value),
+                        "read value {} from key {}, {reason}",
+                        json_excerpt(unwritten),
                         json_excerpt(key)
                     )
                 });
@@ -197,7 +237,9 @@ impl<'a> ReadCheck<'a> {
             }
             let is_register = value.as_seq().is_none();
             let may_be_overwritten = is_register
-                && writer_of(value).is_some_and(|other| self.may_interleave(other, txn));
+                && writes_of(value)
+                    .iter()
+                    .any(|write| self.may_interleave(write.invocation, read.invocation));
             if !may_be_overwritten {
                 self.report(WarningKind::OwnWriteMissed, txn, key, || {
                     format!(
@@ -212,37 +254,85 @@ impl<'a> ReadCheck<'a> {
     }
 
     /// Returns whether a write by transaction `other` may have been applied between two micro-operations of `txn`, as
-    /// the read-uncommitted isolation level allows.
+    /// the read-uncommitted isolation level allows. Both are invocations.
     ///
     /// Returns `false` in only two cases: `other` is `txn` itself, or `other` completed on the same node before `txn`
     /// began. A write from a different node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
-        let invocation_index = self.run.history.invocation(txn).unwrap_or(txn).index;
         let other_completed_first = self
             .run
             .history
             .completion(other)
-            .is_some_and(|completion| {
-                completion.kind == Kind::Ok && completion.index < invocation_index
-            });
-        other.index != invocation_index
+            .is_some_and(|completion| completion.kind == Kind::Ok && completion.index < txn.index);
+        other.index != txn.index
             && !(other_completed_first && self.run.node_of(other) == self.run.node_of(txn))
     }
 
-    /// Counts an impossible read in the finding for `kind`. The finding describes only the first such read, so
-    /// `describe` is called only for that read.
+    /// Counts an impossible read of `key`. The finding describes only the first such read, so `describe` is called only
+    /// for that read.
     fn report(
         &mut self,
         kind: WarningKind,
-        operation: &Operation,
+        read: &Operation,
         key: &Value,
         describe: impl FnOnce() -> String,
     ) {
         let run = self.run;
-        let new_finding = || {
-            Warning::of_cluster(kind, 0, format!("{} {}", run.cite(operation), describe()))
-                .about(Subject::of_operations([operation]).with_key(key))
-        };
-        self.findings.entry(kind).or_insert_with(new_finding).count += 1;
+        self.count(kind, || {
+            Warning::of_cluster(kind, 1, format!("{} {}", run.cite(read), describe()))
+                .about(Subject::of_operations([read]).with_key(key))
+        });
     }
+
+    fn count(&mut self, kind: WarningKind, first_warning: impl FnOnce() -> Warning) {
+        self.findings
+            .entry(kind)
+            .and_modify(|warning| warning.count += 1)
+            .or_insert_with(first_warning);
+    }
+}
+
+/// Returns the completion of an operation if the operation definitely had no effect.
+fn failure_of<'a>(run: &CompletedRun<'a>, invocation: &Operation) -> Option<&'a Operation> {
+    run.history
+        .completion(invocation)
+        .filter(|completion| completion.kind == Kind::Fail)
+}
+
+/// Says why no write explains that `read` returned `element` of the set or log `key`.
+fn unwritten_element_warning(
+    run: &CompletedRun<'_>,
+    read: &Operation,
+    key: &Value,
+    element: &Value,
+) -> Warning {
+    let adds_element = |effect: &Effect<'_>| {
+        effect.is_write() && effect.key == key && normalize(effect.value) == normalize(element)
+    };
+    let failure = run
+        .history
+        .clients()
+        .take_while(|entry| entry.index < read.index)
+        .filter(|entry| run.workload.effects(entry).iter().any(adds_element))
+        .find_map(|entry| failure_of(run, entry));
+    let place = if key == Effect::NO_KEY {
+        String::new()
+    } else {
+        format!(" for key {}", json_excerpt(key))
+    };
+    let reason = match failure {
+        Some(failure) => format!(
+            "although its write, {}, failed with a definite error",
+            run.cite(failure)
+        ),
+        None => "which no client had added".to_owned(),
+    };
+    let text = format!(
+        "{} returned value {}{place}, {reason}",
+        run.cite(read),
+        json_excerpt(element)
+    );
+    let operations = std::iter::once(read).chain(failure);
+    Warning::of_cluster(WarningKind::UnwrittenValue, 1, text)
+        .about(Subject::of_operations(operations).with_key(key))
 }

@@ -14,7 +14,7 @@ use crate::cluster::net::Role;
 use crate::run::observer::Transit;
 use crate::run::warning::WarningKind;
 use crate::run::workload::{
-    Echo, GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister,
+    Broadcast, Echo, GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister,
 };
 
 type Route = [(Role, usize); 2];
@@ -579,27 +579,155 @@ fn set_element_must_not_be_read_before_it_is_added() {
 }
 
 #[test]
-fn counter_read_must_be_within_reach_of_the_additions() {
-    let warnings_for = |workload: &dyn Workload, delta: i64, sum: i64| {
-        let text =
-            format!("0 invoke add 3\n2 invoke add {delta}\n1 invoke read nil\n1 ok read {sum}");
-        read_warnings(workload, &text)
+fn failed_broadcast_must_not_be_read() {
+    let warnings_for = |write: &str| {
+        let text = format!("0 invoke broadcast 0\n1 invoke read nil\n1 ok read [0]\n{write}");
+        read_warnings(&Broadcast, &text)
     };
     assert_eq!(
-        warnings_for(&GCounter, 1, 100),
+        warnings_for("0 fail broadcast 0"),
         [
-            "unwritten-value: operation 3 on n1 at 0.030 s returned 100, but the additions until then allow only sums \
-             from 0 to 4"
+            "unwritten-value: operation 2 on n1 at 0.020 s returned value 0, although its write, operation 3 on n0 at \
+             0.030 s, failed with a definite error"
         ]
     );
+    assert_eq!(warnings_for("0 info broadcast 0"), [""; 0]);
     assert_eq!(
-        [-1, 0, 8, 9].map(|sum| warnings_for(&GCounter, 1, sum).len()),
-        [1, 0, 0, 1]
+        warnings_for("2 invoke broadcast 0\n0 fail broadcast 0").len(),
+        1
     );
+}
+
+#[test]
+fn value_may_be_read_if_any_of_its_writes_may_have_succeeded() {
+    let text = "0 invoke broadcast 0\n0 fail broadcast 0\n0 invoke broadcast 0\n1 invoke read nil\n1 ok read [0]";
+    assert_eq!(read_warnings(&Broadcast, text), [""; 0]);
+}
+
+#[test]
+fn poll_returns_only_messages_that_were_sent_to_their_key() {
+    let send = "0 invoke send [[:send \"a\" 7]]\n";
+    let poll = |logs: &str| format!("1 invoke poll [[:poll]]\n1 ok poll [[:poll {{{logs}}}]]\n");
+    let warnings_for = |lines: &[&str]| read_warnings(&Kafka, &lines.concat());
+    let right_poll = poll("\"a\" [[0 7]]");
+    assert_eq!(warnings_for(&[send, &right_poll]), [""; 0]);
     assert_eq!(
-        [-5, -4, 6, 7].map(|sum| warnings_for(&PnCounter, -2, sum).len()),
-        [1, 0, 0, 1]
+        warnings_for(&[send, &poll("\"b\" [[0 7]]")]),
+        [
+            "unwritten-value: operation 2 on n1 at 0.020 s returned value 7 for key \"b\", which no client had added"
+        ]
     );
+    assert_eq!(warnings_for(&[&right_poll, send]).len(), 1);
+    let failure = "0 fail send [[:send \"a\" 7]]\n";
+    assert_eq!(warnings_for(&[send, failure, &right_poll]).len(), 1);
+    let send_of_pair = "0 invoke send [[:send \"a\" [1 2]]]\n";
+    assert_eq!(
+        warnings_for(&[send_of_pair, &poll("\"a\" [[0 [1 2]]]")]),
+        [""; 0]
+    );
+}
+
+#[test]
+fn poll_with_several_unwritten_messages_counts_once() {
+    let history = history("1 invoke poll [[:poll]]\n1 ok poll [[:poll {\"a\" [[0 7] [1 8]]}]]");
+    assert_eq!(audit_history(&Kafka, &history, &settings(2))[0].count, 1);
+}
+
+#[test]
+fn transaction_must_not_read_its_own_later_write() {
+    let warnings_for = |earlier: &str, read: &str| {
+        let text = format!(
+            "{earlier}\n0 invoke txn [[:r 1 nil] [:w 1 8]]\n0 ok txn [[:r 1 {read}] [:w 1 8]]"
+        );
+        read_warnings(&TxnRwRegister, &text)
+    };
+    assert_eq!(
+        warnings_for("", "8"),
+        [
+            "unwritten-value: operation 1 on n0 at 0.010 s read value 8 from key 1, which only a later step of the same \
+             transaction writes"
+        ]
+    );
+    assert_eq!(warnings_for("", "nil"), [""; 0]);
+    assert_eq!(warnings_for("1 invoke txn [[:w 1 8]]", "8"), [""; 0]);
+}
+
+/// Read uncommitted allows a read of an aborted write, so that read is left to the checker.
+#[test]
+fn transaction_reads_only_earlier_writes_to_the_same_key() {
+    for (workload, f, result) in [
+        (&TxnRwRegister as &dyn Workload, "w", "7"),
+        (&TxnListAppend, "append", "[7]"),
+    ] {
+        let count = |lines: &[&str]| read_warnings(workload, &lines.concat()).len();
+        let write = |kind: &str, key: u8| format!("0 {kind} txn [[:{f} {key} 7]]\n");
+        let read = format!("1 invoke txn [[:r 1 nil]]\n1 ok txn [[:r 1 {result}]]\n");
+        assert_eq!(count(&[&write("invoke", 1), &read]), 0);
+        assert_eq!(count(&[&write("invoke", 1), &write("fail", 1), &read]), 0);
+        assert_eq!(count(&[&write("invoke", 2), &read]), 1);
+        assert_eq!(count(&[&read, &write("invoke", 1)]), 1);
+    }
+}
+
+/// Returns the values of `candidates` that a read may return after the adds of `deltas` have begun.
+fn accepted_sums(workload: &dyn Workload, deltas: &[i64], candidates: &[i64]) -> Vec<i64> {
+    let adds: String = (1..)
+        .zip(deltas)
+        .map(|(process, delta)| format!("{process} invoke add {delta}\n"))
+        .collect();
+    let is_accepted = |sum: &i64| {
+        let text = format!("{adds}0 invoke read nil\n0 ok read {sum}");
+        read_warnings(workload, &text).is_empty()
+    };
+    candidates.iter().copied().filter(is_accepted).collect()
+}
+
+#[test]
+fn counter_read_must_be_the_sum_of_some_adds() {
+    let candidates = Vec::from_iter(-9..=9);
+    assert_eq!(accepted_sums(&GCounter, &[], &candidates), [0]);
+    assert_eq!(accepted_sums(&GCounter, &[3, 1], &candidates), [0, 1, 3, 4]);
+    assert_eq!(
+        accepted_sums(&PnCounter, &[3, -2], &candidates),
+        [-2, 0, 1, 3]
+    );
+}
+
+#[test]
+fn counter_with_too_many_gaps_keeps_its_bounds() {
+    let deltas = Vec::from_iter((1..60).map(|exponent| 1 << exponent));
+    let total: i64 = deltas.iter().sum();
+    assert_eq!(
+        accepted_sums(&GCounter, &deltas, &[-1, 0, 6, total, total + 1]),
+        [0, 6, total]
+    );
+}
+
+#[test]
+fn counter_read_counts_an_add_from_its_start_unless_it_fails() {
+    let warnings_for = |lines: &[&str]| read_warnings(&GCounter, &lines.join("\n"));
+    let [add, read, result] = ["0 invoke add 3", "1 invoke read nil", "1 ok read 3"];
+    assert_eq!(warnings_for(&[read, add, result]), [""; 0]);
+    assert_eq!(warnings_for(&[add, "0 info add 3", read, result]), [""; 0]);
+    assert_eq!(warnings_for(&[add, read, "1 ok read 3.0"]), [""; 0]);
+    assert_eq!(warnings_for(&[read, result, add]).len(), 1);
+    assert_eq!(warnings_for(&[add, read, result, "0 fail add 3"]).len(), 1);
+    assert_eq!(warnings_for(&[add, read, "1 ok read 1.5"]).len(), 1);
+    assert_eq!(
+        warnings_for(&[add, "2 invoke add 1", read, "1 ok read 5"]),
+        [
+            "unwritten-value: operation 3 on n1 at 0.030 s returned 5, but the adds that had begun explain only 0 to 1 \
+             or 3 to 4"
+        ]
+    );
+}
+
+#[test]
+fn manual_request_that_is_not_an_operation_may_have_written_anything() {
+    let request = "nemesis info request {:node \"n0\" :body {:type \"merge\" :total 3}}\n";
+    let read = "1 invoke read nil\n1 ok read 3\n";
+    assert_eq!(read_warnings(&GCounter, &[request, read].concat()), [""; 0]);
+    assert_eq!(read_warnings(&GCounter, &[read, request].concat()).len(), 1);
 }
 
 #[test]

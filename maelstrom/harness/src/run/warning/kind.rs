@@ -145,7 +145,7 @@ warning_kinds! {
     ReplayDiffers => Note("replay-differs", "replay that differs", "replays that differ"),
     /// Messages or node states that were left out of the run's files because a file reached its size limit.
     TruncatedRecord => Note("truncated-record", "line left out of the record", "lines left out of the record"),
-    /// A read of a value that no client wrote.
+    /// A read of a value that no write can explain, such as a counter above the sum of the adds that had begun.
     UnwrittenValue => Proof("unwritten-value", "read of a value that nobody wrote", "reads of values that nobody wrote"),
     /// A read that missed an earlier write of its own transaction.
     OwnWriteMissed => Proof(

@@ -7,15 +7,12 @@ use anyhow::Result;
 use serde_json::Value as Json;
 
 use crate::cluster::generator::Invocation;
-use crate::cluster::steering::Response;
+use crate::cluster::steering::{MANUAL_REQUEST_FUNCTION, Response};
 use crate::edn::Value;
 use crate::run::runner::{CallOutcome, Runner, Task};
 use crate::run::warning::WarningKind;
 use crate::run::workload::{RequestSpec, Step};
 use crate::tools::text::{list, shortened};
-
-/// If a manual request is not one of the workload's operations, the history records it under this function name (`:f`).
-const MANUAL_REQUEST_FUNCTION: &str = "request";
 
 /// A warning quotes this many characters of a request.
 const QUOTED_CHARS_MAX: usize = 100;

@@ -33,7 +33,7 @@ use super::{
 };
 use crate::cluster::generator::{Access, Invocation, Stagger};
 use crate::edn::Value;
-use crate::history::{History, Operation};
+use crate::history::{History, Kind, Operation};
 use crate::run::check::{Analysis, log, staleness};
 use crate::tools::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
@@ -139,7 +139,7 @@ impl Workload for Kafka {
         let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
         let mut effects = Vec::new();
         for micro_op in micro_ops.filter_map(Value::as_seq) {
-            add_effects(micro_op, &mut effects);
+            add_effects(micro_op, operation.kind, &mut effects);
         }
         effects
     }
@@ -212,11 +212,13 @@ impl Workload for Kafka {
     }
 }
 
-/// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message of a
-/// send whose offset is unknown.
-fn add_effects<'a>(micro_op: &'a [Value], effects: &mut Vec<Effect<'a>>) {
+/// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message in an
+/// invocation and in a send whose offset is unknown.
+fn add_effects<'a>(micro_op: &'a [Value], entry_kind: Kind, effects: &mut Vec<Effect<'a>>) {
     let effect = |kind, key, record: &'a Value| match record.as_seq() {
-        Some([offset, message]) => Effect::new(kind, key, message).at_offset(offset.as_int()),
+        Some([offset, message]) if entry_kind != Kind::Invoke => {
+            Effect::new(kind, key, message).at_offset(offset.as_int())
+        }
         _ => Effect::new(kind, key, record),
     };
     match micro_op {

@@ -274,6 +274,21 @@ pub(super) fn report_refused_but_executed_jobs(findings: &mut Findings, log: &Jo
     CATALOG.report(findings, "refused-but-run", examples.collect());
 }
 
+/// Reports jobs that a final report lists although no client sent them.
+pub(super) fn report_phantom_jobs(findings: &mut Findings, log: &JobLog<'_>) {
+    let examples = log
+        .execution_counts
+        .iter()
+        .filter(|(id, _)| !log.jobs.contains_key(*id))
+        .flat_map(|(id, executors)| {
+            executors.keys().map(move |worker| {
+                let text = format!("{worker} reported that it ran job {id}, which no client sent");
+                single_operation_example(log.final_reports[worker], &text)
+            })
+        });
+    CATALOG.report(findings, "phantom", examples.collect());
+}
+
 /// Reports nodes that never sent a final report.
 pub(super) fn report_missing_final_reports(findings: &mut Findings, history: &History) {
     let report_requests = history.pairs().filter(|(op, _)| op.f == "executed");

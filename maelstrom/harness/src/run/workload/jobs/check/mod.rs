@@ -71,6 +71,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     evidence::report_lost_jobs(&mut findings, &log, &faults);
     evidence::report_repeated_jobs(&mut findings, &log, &faults);
     evidence::report_refused_but_executed_jobs(&mut findings, &log);
+    evidence::report_phantom_jobs(&mut findings, &log);
     evidence::report_missing_final_reports(&mut findings, history);
     let executions: Vec<Execution<'_>> = log
         .jobs

@@ -203,6 +203,14 @@ fn refused_job_must_not_run() {
 }
 
 #[test]
+fn final_report_lists_only_jobs_that_were_sent() {
+    let first_job = job(0, "j1", 2, "n1", 0, 12);
+    let report = final_report("n1", "[\"j1\" 1] [\"j2\" 1]");
+    assert_eq!(anomalies(&(first_job.clone() + &report)), ["phantom"]);
+    assert_valid(&(first_job + &job(0, "j2", 2, "n1", 30, 42) + &report));
+}
+
+#[test]
 fn timed_out_final_report_is_an_anomaly() {
     let timed_out_report = "1 invoke executed {:node \"n1\"} :final? true\n\
                   1 fail executed {:node \"n1\"} :final? true :error :net-timeout\n";

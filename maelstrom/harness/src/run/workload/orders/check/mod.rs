@@ -62,7 +62,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     readings::check_stock_reads(&mut findings, &ledger, &totals);
     stock::report_unjustified_rejections(&mut findings, &ledger, &totals);
     agreement::check(&mut findings, history, &ledger);
-    readings::check_final_statistics(&mut findings, &ledger, &totals);
+    readings::check_statistics(&mut findings, &ledger, &totals);
     // The linearizability searches run last. The search on orders is skipped if `OrderAnomalies::find` found an
     // anomaly. The search on products is skipped if any check found one.
     if orders_are_consistent {

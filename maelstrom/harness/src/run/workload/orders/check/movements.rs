@@ -145,8 +145,9 @@ impl StockTotals {
         self.total_before(start, TotalKind::CertainRestocks) - competing_demand
     }
 
-    /// Returns the bounds on a product's statistics, which clients read at the end of a run. There are two counters:
-    /// the number of accepted orders and the number of units sold. Each is returned as `(name, min, max)`.
+    /// Returns the bounds on a product's statistics. There are two counters: the number of accepted orders and the number
+    /// of units sold. Each is returned as `(name, min, max)`. Statistics are eventually consistent, so only a final read
+    /// must count any order.
     pub(super) fn statistics_bounds(
         &self,
         read: &CompletedRead<'_>,
@@ -154,11 +155,12 @@ impl StockTotals {
         let start = read.invocation.index;
         let end = read.completion.index;
         let bounds = |name, certain, possible| {
-            (
-                name,
-                self.total_before(start, certain),
-                self.total_before(end, possible),
-            )
+            let min = if read.invocation.is_final() {
+                self.total_before(start, certain)
+            } else {
+                0
+            };
+            (name, min, self.total_before(end, possible))
         };
         [
             bounds(

@@ -107,9 +107,9 @@ fn diagnose_final_stock(
     }
 }
 
-/// Compares the final `statistics` replies with the accepted orders, and reports any mismatch. Each reply has two
-/// counters for a product: the number of accepted orders and the number of units sold.
-pub(super) fn check_final_statistics(
+/// Compares the `statistics` replies with the accepted orders, and reports any mismatch. Each reply has two counters for
+/// a product: the number of accepted orders and the number of units sold.
+pub(super) fn check_statistics(
     findings: &mut Findings,
     ledger: &Ledger<'_>,
     totals_by_product: &BTreeMap<&str, StockTotals>,
@@ -118,7 +118,7 @@ pub(super) fn check_final_statistics(
     let mut examples = Vec::new();
     for (product, reads) in &ledger.statistics_reads {
         let product_totals = totals_by_product.get(product).unwrap_or(&empty_totals);
-        for read in reads.iter().filter(|read| read.invocation.is_final()) {
+        for read in reads {
             for (name, min, max) in product_totals.statistics_bounds(read) {
                 let count = read.integer_field(name);
                 if !(min..=max).contains(&count) {
@@ -129,9 +129,14 @@ pub(super) fn check_final_statistics(
                     } else {
                         format!("between {min} and {max}")
                     };
+                    let when = if read.invocation.is_final() {
+                        "at the end "
+                    } else {
+                        ""
+                    };
                     examples.push(Example::new(
                         format!(
-                            "at the end {node} counted {count} {name} of {product}, but there were {expected} ({location})"
+                            "{when}{node} counted {count} {name} of {product}, but there were {expected} ({location})"
                         ),
                         [read.invocation.index, read.completion.index],
                     ));

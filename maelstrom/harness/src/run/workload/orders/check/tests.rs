@@ -432,6 +432,21 @@ fn final_statistics_must_match_accepted_orders() {
 }
 
 #[test]
+fn earlier_statistics_count_only_orders_that_may_have_been_accepted() {
+    let restock = "0 restock r1 p0 5 => ok";
+    let statistics = "1 statistics p0 => 1 3";
+    assert_valid(&[restock, "0 order o1 p0:3", statistics]);
+    for lines in [
+        [restock, statistics, "0 order o1 p0:3 => accepted"],
+        [restock, "0 order o1 p0:3 => refused", statistics],
+        [restock, "0 order o1 p0:2 => accepted", statistics],
+        [restock, "0 order o1 p0:3", "1 statistics p0 => -1 0"],
+    ] {
+        assert_eq!(anomalies(&lines), ["wrong-statistics"], "{lines:?}");
+    }
+}
+
+#[test]
 fn phantom_orders_and_payments_are_detected() {
     let actual = anomalies(&["0 restock r1 p0 5 => ok", "0 status o1 => accepted"]);
     assert!(actual.contains(&"phantom".to_owned()), "{actual:?}");
