@@ -10,7 +10,7 @@ use eddy_harness::analysis::ending::{Conclusion, Ending, Excuse, MAX_RUNS_PER_VE
 use eddy_harness::run::warning::WarningKind;
 use eddy_harness::tools::text::counted;
 
-use super::targets::missed_targets;
+use super::targets::missed_limits;
 use super::{MachineLoad, Metric, RunResult};
 use crate::check::Verdict;
 use crate::suite::Suite;
@@ -49,7 +49,7 @@ impl Assessment {
                 _ => Assessment::Inconclusive(spoiled_run.reason()),
             };
         }
-        let misses = missed_targets(runs, &suite.limits, "Fly.io's limit");
+        let misses = missed_limits(runs, suite);
         if is_slow_only_due_to_overload(suite, runs) {
             return Assessment::Inconclusive(misses.join("; "));
         }
@@ -166,18 +166,20 @@ pub(super) fn describe_timeouts(runs: &[RunResult]) -> Option<String> {
 /// Only this repository's solutions qualify, because simulated tests already show that they are fast enough. There is
 /// no such evidence for other programs.
 pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) -> bool {
-    let mut non_latency_limits = suite.limits.clone();
-    non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
+    let mut without_latency_limits = suite.clone();
+    without_latency_limits
+        .limits
+        .retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
     let is_within_limits = |run: &RunResult| {
-        let limits = if run.origin.load.is_some_and(MachineLoad::is_overloaded) {
-            &non_latency_limits
+        let suite = if run.origin.load.is_some_and(MachineLoad::is_overloaded) {
+            &without_latency_limits
         } else {
-            &suite.limits
+            suite
         };
-        !run.has_bug() && missed_targets(slice::from_ref(run), limits, "").is_empty()
+        !run.has_bug() && missed_limits(slice::from_ref(run), suite).is_empty()
     };
     suite.is_final_or_simple_solution
-        && !missed_targets(runs, &suite.limits, "").is_empty()
+        && !missed_limits(runs, suite).is_empty()
         && runs.iter().all(is_within_limits)
 }
 

@@ -2,6 +2,7 @@
 
 use eddy_inspect::metrics::format_metric_or_never;
 
+use super::targets::format_beside_targets;
 use super::{Latencies, Latency, Metric, RunResult, SuiteResult, never_seen_count};
 use crate::suite::Suite;
 use crate::workload::Workloads;
@@ -106,7 +107,13 @@ impl SuiteResult {
 
     /// Formats a value of `metric` that was computed from these runs.
     pub(crate) fn format(&self, metric: &Metric, value: Option<f64>) -> String {
-        format_metric_or_never(metric, value, self.has_never_seen_writes())
+        let is_never = metric.is_connected() && self.has_never_seen_writes();
+        match value {
+            Some(value) if !is_never => {
+                format_beside_targets(metric, value, &Vec::from_iter(self.suite.targets(metric)))
+            }
+            _ => format_metric_or_never(metric, value, is_never),
+        }
     }
 
     /// Formats the worst value of a metric.

@@ -161,12 +161,12 @@ pub(crate) fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'sta
 impl Symptom {
     fn is_shown(self, result: &SuiteResult, run: &RunResult) -> bool {
         let misses = |metric: Metric| {
-            let limit = result.suite.limits.get(&metric);
+            let limit = result.suite.limit(&metric);
             result.is_correct()
                 && run.evidence.timeouts.is_none()
                 && limit
                     .zip(result.worst(&metric))
-                    .is_some_and(|(&limit, value)| !metric.is_within(value, limit))
+                    .is_some_and(|(limit, value)| !limit.allows(value))
         };
         let traffic = run.evidence.traffic.as_deref();
         match self {

@@ -47,5 +47,5 @@ pub(crate) use run::{Counts, Origin, RunResult, evidence_lines};
 pub(crate) use slowest_value::{Destination, SlowestValue};
 pub(crate) use status::SuiteStatus;
 pub(crate) use suite::{SuiteResult, low_rate};
-pub(crate) use targets::{MESSAGES_THRESHOLD_SHARE, Spread, format_against_limits, format_bound};
+pub(crate) use targets::{MESSAGES_THRESHOLD_SHARE, Spread, format_against_limits};
 pub(crate) use warnings::summarize_by_kind;

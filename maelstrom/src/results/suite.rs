@@ -24,7 +24,7 @@ use eddy_harness::run::warning::WarningKind;
 use eddy_harness::tools::text::counted;
 
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
-use super::targets::{missed_targets, worst_value};
+use super::targets::{missed_goals, missed_limits, worst_value};
 use super::{
     Assessment, Bench, Metric, RunResult, SuiteStatus, format_handler_problems, is_handler_problem,
 };
@@ -236,7 +236,7 @@ impl SuiteResult {
         if self.suite.goal_policy == GoalPolicy::Waived {
             return Vec::new();
         }
-        missed_targets(&self.runs, &self.suite.goals, "our goal")
+        missed_goals(&self.runs, &self.suite)
     }
 
     /// Returns a message for each goal that any of `runs` misses. Returns no messages if the goals are not enforced.
@@ -244,7 +244,7 @@ impl SuiteResult {
         if !self.suite.goal_policy.is_enforced() {
             return Vec::new();
         }
-        missed_targets(runs, &self.suite.goals, "our goal")
+        missed_goals(runs, &self.suite)
     }
 
     /// Returns the reason why `run`, considered alone, fails the suite. Returns `None` if it does not fail the suite.
@@ -375,7 +375,7 @@ impl SuiteResult {
         let has_shortfall = |result: &&SuiteResult| {
             result.actual_rate_if_low().is_some()
                 || !result.missed_goals().is_empty()
-                || !missed_targets(&result.runs, &result.suite.limits, "").is_empty()
+                || !missed_limits(&result.runs, &result.suite).is_empty()
         };
         let highest_load = results
             .into_iter()

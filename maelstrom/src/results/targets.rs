@@ -7,18 +7,13 @@
 //! leader failed. A metric that the workload does not have at all counts as missed. So does the stable latency of a run
 //! in which no value became stable.
 
-use std::collections::BTreeMap;
-
 use eddy_harness::tools::names::similar;
 use eddy_harness::tools::text::{counted, rounded};
 use eddy_inspect::metrics::{depends_on_values, without_misleading_latencies};
 use serde::Serialize;
 
-use super::{
-    Metric, Metrics, RunResult, format_metric_or_dash, format_metric_value, lost_value_count,
-    never_seen_count,
-};
-use crate::suite::Suite;
+use super::{Metric, Metrics, RunResult, format_metric_value, lost_value_count, never_seen_count};
+use crate::suite::{Bound, Suite};
 
 /// A difference in messages or bytes matters only above this share of them, by convention.
 pub(crate) const MESSAGES_THRESHOLD_SHARE: f64 = 0.03;
@@ -67,27 +62,27 @@ pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
     })
 }
 
-/// Returns one message for each target that was missed in at least one run. `target_label` is the phrase that the
-/// messages use for a target, such as `our goal`.
+/// Returns one message for each limit that was missed in at least one run.
+pub(super) fn missed_limits(runs: &[RunResult], suite: &Suite) -> Vec<String> {
+    let describe = |metric| describe_miss(runs, metric, suite.limit(metric)?, "Fly.io's limit");
+    suite.limits.keys().filter_map(describe).collect()
+}
+
+/// Returns one message for each goal that was missed in at least one run, whether or not the goals are enforced.
+pub(super) fn missed_goals(runs: &[RunResult], suite: &Suite) -> Vec<String> {
+    let describe = |metric| describe_miss(runs, metric, suite.goal(metric)?, "our goal");
+    suite.goals.keys().filter_map(describe).collect()
+}
+
+/// Returns the message for one target, or `None` if every run meets it. `target_label` is the phrase that the message
+/// uses for the target, such as `our goal`.
 ///
 /// If a run lacks a metric, the target counts as missed. The exception is a metric for which the run had nothing to
 /// measure. For example, there is no failover time if no leader failed. `Metrics::unmeasured` lists such metrics.
-pub(super) fn missed_targets(
-    runs: &[RunResult],
-    targets: &BTreeMap<Metric, f64>,
-    target_label: &str,
-) -> Vec<String> {
-    targets
-        .iter()
-        .filter_map(|(metric, &target)| describe_miss(runs, metric, target, target_label))
-        .collect()
-}
-
-/// Returns the message for one target, or `None` if every run meets it.
 fn describe_miss(
     runs: &[RunResult],
     metric: &Metric,
-    target: f64,
+    target: Bound,
     target_label: &str,
 ) -> Option<String> {
     let tested_runs = runs.iter().filter(|run| !run.is_untested());
@@ -98,22 +93,16 @@ fn describe_miss(
         return Some(missing_metric_message(metric, metrics));
     }
     let value = worst_value(runs, metric)?;
-    if metric.is_within(value, target) {
+    if target.allows(value) {
         return None;
     }
-    let mut value_text = format_metric_value(metric, value);
-    // Print more digits if the rounded value would appear to meet the target.
-    if value_text
-        .parse()
-        .is_ok_and(|shown| metric.is_within(shown, target))
-    {
-        value_text = rounded(value, 7);
-    }
-    let direction = if metric.has_lower_bound_target() {
-        "below"
-    } else {
-        "above"
+    let value_text = format_beside_targets(metric, value, &[target]);
+    let direction = match target {
+        Bound::AtLeast(_) => "below",
+        Bound::Below(limit) if value_text.parse() == Ok(limit) => "not below",
+        Bound::Below(_) | Bound::AtMost(_) => "above",
     };
+    let target = target.value();
     let plain_metric = metric.plain();
     let (name, unit) = description_and_unit(&plain_metric);
     let name = if *metric == Metric::healed_max() {
@@ -174,30 +163,35 @@ fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
 /// Formats each of a run's metrics next to Fly.io's limit for that metric. Returns `None` if the suite has no limits.
 pub(crate) fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
     let metrics = without_misleading_latencies(metrics.clone());
-    let format_metric = |(metric, &limit): (&Metric, &f64)| {
+    let format_metric = |metric: &Metric| {
+        let limit = suite.limit(metric)?;
         let value = metrics.values.get(metric).copied();
-        let is_met = value.is_some_and(|value| metric.is_within(value, limit));
+        let is_met = value.is_some_and(|value| limit.allows(value));
         let mark = if is_met { "✓" } else { "✗ MISSED" };
-        format!(
-            "{} {} {} {mark}",
-            metric.name(),
-            format_metric_or_dash(metric, value),
-            format_bound(metric, limit)
-        )
+        let text = value.map_or("–".to_owned(), |value| {
+            format_beside_targets(metric, value, &[limit])
+        });
+        Some(format!("{} {text} {limit} {mark}", metric.name()))
     };
-    let metrics: Vec<String> = suite.limits.iter().map(format_metric).collect();
+    let metrics: Vec<String> = suite.limits.keys().filter_map(format_metric).collect();
     let name = &suite.name;
     (!metrics.is_empty()).then(|| format!("Fly.io's limits for {name}: {}", metrics.join(", ")))
 }
 
-/// Formats a target as an inequality, such as `≤ 30`.
-pub(crate) fn format_bound(metric: &Metric, target: f64) -> String {
-    let sign = if metric.has_lower_bound_target() {
-        "≥"
-    } else {
-        "≤"
+/// Formats the value of a metric. If rounding would move the value to the other side of a target, it gets more decimals.
+pub(super) fn format_beside_targets(metric: &Metric, value: f64, targets: &[Bound]) -> String {
+    let is_on_same_side = |text: &String| {
+        text.parse().is_ok_and(|shown| {
+            targets
+                .iter()
+                .all(|target| target.allows(shown) == target.allows(value))
+        })
     };
-    format!("{sign} {target}")
+    let longer_texts = (1..=f64::DIGITS as usize).map(|decimals| rounded(value, decimals));
+    std::iter::once(format_metric_value(metric, value))
+        .chain(longer_texts)
+        .find(is_on_same_side)
+        .unwrap_or_else(|| value.to_string())
 }
 
 #[cfg(test)]
@@ -220,9 +214,41 @@ mod tests {
     fn metrics_are_shown_next_to_limits() {
         assert_eq!(
             format_against_3d_limits("{:stable-latencies {0.5 412, 1 590}}"),
-            "Fly.io's limits for broadcast-3d: msgs/op 24.00 ≤ 30 ✓, median ms 412 ≤ 400 ✗ \
-             MISSED, max ms 590 ≤ 600 ✓"
+            "Fly.io's limits for broadcast-3d: msgs/op 24.00 < 30 ✓, median ms 412 < 400 ✗ \
+             MISSED, max ms 590 < 600 ✓"
         );
+    }
+
+    #[test]
+    fn metric_that_equals_fly_ios_limit_misses_it() {
+        let misses = |median: f64| {
+            let metrics = [("msgs_per_op", 2.0), ("median", median), ("max", 500.0)];
+            let result = crate::results::SuiteResult::example("3d", &[&metrics]);
+            missed_limits(&result.runs, &result.suite)
+        };
+        assert_eq!(misses(399.0), [""; 0]);
+        assert_eq!(
+            misses(400.0),
+            ["the median latency is 400 ms, not below Fly.io's limit of 400 ms"]
+        );
+        assert_eq!(
+            misses(401.0),
+            ["the median latency is 401 ms, above Fly.io's limit of 400 ms"]
+        );
+    }
+
+    #[test]
+    fn rounding_never_crosses_a_target() {
+        for (metric, value, target, expected) in [
+            (Metric::MsgsPerOp, 29.9961, Bound::Below(30.0), "29.996"),
+            (Metric::MsgsPerOp, 30.004, Bound::Below(30.0), "30.00"),
+            (Metric::MsgsPerOp, 30.004, Bound::AtMost(30.0), "30.004"),
+            (Metric::Median, 399.5, Bound::Below(400.0), "399.5"),
+            (Metric::Median, 398.6, Bound::Below(400.0), "399"),
+            (Metric::Ok, 0.999999, Bound::AtLeast(1.0), "0.999999"),
+        ] {
+            assert_eq!(format_beside_targets(&metric, value, &[target]), expected);
+        }
     }
 
     /// Broadcast latencies are measured only for *stable* values. A value is stable if, from some point on, every read
@@ -235,7 +261,7 @@ mod tests {
         ] {
             let line = format_against_3d_limits(results);
             assert!(
-                line.ends_with("median ms – ≤ 400 ✗ MISSED, max ms – ≤ 600 ✗ MISSED"),
+                line.ends_with("median ms – < 400 ✗ MISSED, max ms – < 600 ✗ MISSED"),
                 "{line}"
             );
         }

@@ -17,7 +17,7 @@ use crate::seed::Seed;
 use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
 
-/// A run is aborted if it exceeds this many messages per operation. Fly.io's challenges allow at most 30. The constant
+/// A run is aborted if it exceeds this many messages per operation. Fly.io's challenges require fewer than 30. The constant
 /// is much higher than that, so that a naive solution still finishes and yields metrics. For example, flooding with
 /// acknowledgments on a grid topology takes 56 msgs/op.
 const ABORT_MSGS_PER_OP: f64 = 100.0;

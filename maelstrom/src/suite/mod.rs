@@ -17,6 +17,7 @@
 //! With `--bin` or `--strategy`, a group runs only its official tests, if it has any. The program then does not get the
 //! arguments that a built-in suite passes to our hardened solution, such as `--profile frugal` in 3e.
 
+mod bound;
 mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,7 @@ use anyhow::{Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+pub(crate) use bound::Bound;
 use eddy_harness::run::metrics::Metric;
 pub(crate) use programs::{
     BUNDLED_PROGRAMS_ADVICE, HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, directory_of_eddy,
@@ -33,7 +35,9 @@ pub(crate) use programs::{
 };
 
 /// The built-in suites.
-const SUITES: &str = include_str!("../../suites.toml");
+static BUILT_IN: LazyLock<Vec<Suite>> = LazyLock::new(|| {
+    Suite::parse(include_str!("../../suites.toml")).expect("the built-in suites are well-formed")
+});
 
 /// A test with its targets.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -51,7 +55,7 @@ pub(crate) struct Suite {
     /// The command-line options to pass to `eddy test`.
     #[serde(deserialize_with = "deserialize_args")]
     pub options: Vec<String>,
-    /// The limits that Fly.io sets.
+    /// The limits that Fly.io sets. [`Suite::limit`] says whether a value meets one.
     #[serde(default, rename = "fly")]
     pub limits: BTreeMap<Metric, f64>,
     /// The goals that the suite's author sets. In built-in suites, these are the goals for this project's final
@@ -142,8 +146,6 @@ impl Suite {
     ///
     /// Returns an error if no suite matches. The error lists the existing suites.
     pub(crate) fn named(name: &str) -> Result<Vec<Suite>> {
-        static BUILT_IN: LazyLock<Vec<Suite>> =
-            LazyLock::new(|| Suite::parse(SUITES).expect("the built-in suites are well-formed"));
         Suite::select(BUILT_IN.clone(), name)
     }
 
@@ -315,15 +317,34 @@ impl Suite {
         format!("challenges/{}/README.md", self.bin)
     }
 
-    /// Returns the strictest target that applies to a metric.
-    pub(crate) fn target(&self, metric: &Metric) -> Option<f64> {
-        let goal = if self.goal_policy.is_enforced() {
-            self.goals.get(metric)
-        } else {
-            None
+    /// Returns the limit on a metric. Fly.io asks for values *below* its limits on messages and latency. A limit that a
+    /// user has chosen is the highest allowed value, so that it can be 0.
+    pub(crate) fn limit(&self, metric: &Metric) -> Option<Bound> {
+        let value = *self.limits.get(metric)?;
+        let has_same_limit = |built_in: &Suite| {
+            built_in.challenge == self.challenge && built_in.limits.get(metric) == Some(&value)
         };
-        let targets = self.limits.get(metric).into_iter().chain(goal).copied();
-        targets.reduce(|a, b| if metric.is_within(a, b) { a } else { b })
+        Some(match Bound::inclusive(metric, value) {
+            Bound::AtMost(_) if BUILT_IN.iter().any(has_same_limit) => Bound::Below(value),
+            bound => bound,
+        })
+    }
+
+    /// Returns the goal for a metric, whether or not it is enforced. A value that equals a goal meets it.
+    pub(crate) fn goal(&self, metric: &Metric) -> Option<Bound> {
+        Some(Bound::inclusive(metric, *self.goals.get(metric)?))
+    }
+
+    /// Returns the limit and the enforced goal of a metric.
+    pub(crate) fn targets(&self, metric: &Metric) -> impl Iterator<Item = Bound> {
+        let goal = self.goal(metric).filter(|_| self.goal_policy.is_enforced());
+        self.limit(metric).into_iter().chain(goal)
+    }
+
+    /// Returns the strictest target that applies to a metric.
+    pub(crate) fn target(&self, metric: &Metric) -> Option<Bound> {
+        self.targets(metric)
+            .reduce(|a, b| if a.allows(b.value()) { b } else { a })
     }
 
     /// Returns the metrics that have a limit or a goal.
@@ -364,7 +385,7 @@ mod tests {
         assert_eq!(suites[0].args, ["--name", "two words"]);
         assert_eq!(
             suites[0].target(&Metric::Workload("lost-count".into())),
-            Some(0.0)
+            Some(Bound::AtMost(0.0))
         );
         for ((original, mistake), expected) in [
             (("max = 5", "maximum = 5"), "there is no metric maximum"),
@@ -410,11 +431,23 @@ mod tests {
     fn strictest_target_applies_unless_goals_are_waived() {
         let mut suite = Suite::named("3d").unwrap().remove(0);
         suite.goals.insert(Metric::MsgsPerOp, 1.1);
-        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(1.1));
+        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(Bound::AtMost(1.1)));
         assert_eq!(suite.target(&Metric::P99), None);
         suite.goal_policy = GoalPolicy::Waived;
-        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(30.0));
+        assert_eq!(suite.target(&Metric::MsgsPerOp), Some(Bound::Below(30.0)));
         assert_eq!(suite.target(&Metric::Ok), None);
+    }
+
+    #[test]
+    fn only_limits_that_fly_io_has_set_are_strict() {
+        let mut suite = Suite::named("3d").unwrap().remove(0);
+        suite.limits.insert(Metric::Max, 500.0);
+        assert_eq!(suite.limit(&Metric::Median), Some(Bound::Below(400.0)));
+        assert_eq!(suite.limit(&Metric::Max), Some(Bound::AtMost(500.0)));
+        suite.challenge = None;
+        assert_eq!(suite.limit(&Metric::Median), Some(Bound::AtMost(400.0)));
+        let availability = Suite::named("2").unwrap()[0].limit(&Metric::Ok);
+        assert_eq!(availability, Some(Bound::AtLeast(1.0)));
     }
 
     #[test]

@@ -96,7 +96,7 @@ impl Tuning {
         let usage = baseline.usage(&self.target);
         if baseline.status() == Status::Storm {
             vec![QUADRUPLE]
-        } else if usage.is_some_and(|usage| usage.messages > 1.0) {
+        } else if usage.is_some_and(|usage| usage.messages >= 1.0) {
             vec![DOUBLE, QUADRUPLE]
         } else {
             vec![HALF, DOUBLE, QUADRUPLE]
@@ -123,7 +123,7 @@ impl Tuning {
         if self.may_meet_message_limit(step) {
             return Some(step);
         }
-        let goal = if latency > 1.0 {
+        let goal = if latency >= 1.0 {
             1.0 + GAIN_MIN
         } else {
             latency * (1.0 - GAIN_MIN)
@@ -151,7 +151,7 @@ impl Tuning {
         self.trials.first().is_some_and(|shortest| {
             let usage = shortest.usage(&self.target);
             self.parameter.is_none()
-                && usage.is_some_and(|usage| usage.latency > 1.0)
+                && usage.is_some_and(|usage| usage.latency >= 1.0)
                 && step_below(shortest.setting.scale())
                     .is_some_and(|step| !self.may_meet_message_limit(step))
         })

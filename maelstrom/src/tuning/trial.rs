@@ -98,7 +98,7 @@ impl Trial {
         Metric::MAIN
             .iter()
             .filter_map(|metric| self.share(metric, suite))
-            .filter(|share| *share > 1.0)
+            .filter(|share| *share >= 1.0)
             .collect()
     }
 

@@ -5,7 +5,6 @@ use super::scorecard::ScorecardLine;
 use crate::report::BuildComparison;
 use crate::results::{
     Bench, Latencies, MISSING_BYTES_NOTE, Metric, NEVER_NOTE, Reference, SuiteResult, bytes_per_op,
-    format_bound,
 };
 use crate::table::{Table, wrap_text};
 
@@ -20,8 +19,7 @@ pub(super) fn format_metrics(
         return None;
     }
     let latencies = result.latencies();
-    let limits = &result.suite.limits;
-    let has_limits = !limits.is_empty();
+    let has_limits = !result.suite.limits.is_empty();
     let solutions = if result.has_own_options() {
         Reference::solutions_on_seeds(&line.suite, &result.seeds())
     } else {
@@ -67,7 +65,7 @@ pub(super) fn format_metrics(
             });
         }
         if has_limits {
-            let limit = limits.get(metric).map(|&limit| format_bound(metric, limit));
+            let limit = result.suite.limit(metric).map(|limit| limit.to_string());
             cells.push(limit.unwrap_or_default());
         }
         cells.extend(solutions.iter().map(|(_, ours)| ours.format_worst(metric)));

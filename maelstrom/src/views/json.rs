@@ -61,7 +61,7 @@ fn suite_to_json(result: &SuiteResult) -> Json {
     let targets: BTreeMap<&str, f64> = suite
         .targeted_metrics()
         .into_iter()
-        .filter_map(|metric| Some((metric.name(), suite.target(metric)?)))
+        .filter_map(|metric| Some((metric.name(), suite.target(metric)?.value())))
         .collect();
     let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
     // Report the configured request rate. If a run fell far short of that rate, report both, as in "40 of 100".

@@ -11,10 +11,10 @@ use super::add_assessment_notes;
 use super::json::runs_to_json;
 use super::warnings::warning_lines;
 use crate::results::{
-    Assessment, Bench, Latencies, Metric, Reference, SuiteResult, bytes_per_op, format_bound,
+    Assessment, Bench, Latencies, Metric, Reference, SuiteResult, bytes_per_op,
     format_metric_or_dash, is_handler_problem,
 };
-use crate::suite::Suite;
+use crate::suite::{Bound, Suite};
 use crate::table::{Table, wrap_text};
 
 const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation, and with \
@@ -44,7 +44,7 @@ pub(super) struct Attempt {
 struct Comparison {
     metric: Metric,
     user_value: Option<f64>,
-    limit: Option<f64>,
+    limit: Option<Bound>,
     reference_value: Option<f64>,
 }
 
@@ -55,8 +55,7 @@ impl Comparison {
         [
             result.latencies().label(metric),
             result.format(metric, self.user_value),
-            self.limit
-                .map_or_default(|limit| format_bound(metric, limit)),
+            self.limit.map_or_default(|limit| limit.to_string()),
             format_metric_or_dash(metric, self.reference_value),
         ]
     }
@@ -106,7 +105,7 @@ impl ScorecardLine {
         let comparison = |metric: &Metric| Comparison {
             metric: metric.clone(),
             user_value: result.worst(metric),
-            limit: limits.get(metric).copied(),
+            limit: result.suite.limit(metric),
             reference_value: reference_result
                 .as_ref()
                 .and_then(|reference| reference.worst(metric)),

@@ -284,7 +284,7 @@ fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
     let network_ms = path.network_ms();
     path.hops.len() <= 2
         && latency_limit_ms(suite)
-            .is_some_and(|limit| network_ms < limit && limit < network_ms + path.waiting_ms())
+            .is_some_and(|limit| network_ms < limit && limit <= network_ms + path.waiting_ms())
 }
 
 fn format_percent(part: usize, total: usize) -> String {

@@ -227,7 +227,7 @@ pub(super) fn first_command() -> String {
 }
 
 fn limit_cell(suite: &Suite, column: Column) -> String {
-    limit_name(column).map_or_default(|name| format!("≤ {}", suite.fly[name]))
+    limit_name(column).map_or_default(|name| format!("< {}", suite.fly[name]))
 }
 
 fn header(labels: &[&'static str], columns: &[Column]) -> Vec<&'static str> {

@@ -124,15 +124,6 @@ impl Metric {
         self.plain().reply().as_ref() == Some(self)
     }
 
-    /// Returns whether a value meets a target.
-    pub fn is_within(&self, value: f64, target: f64) -> bool {
-        if self.has_lower_bound_target() {
-            value >= target
-        } else {
-            value <= target
-        }
-    }
-
     /// Returns whether a target for this metric is a lower bound rather than an upper bound.
     pub fn has_lower_bound_target(&self) -> bool {
         *self == Metric::Ok

@@ -6,9 +6,7 @@ use maud::{Html, html};
 
 use super::BuildComparison;
 use crate::report::plot::Scale;
-use crate::results::{
-    Metric, Reference, SuiteResult, bytes_per_op, format_bound, format_metric_value,
-};
+use crate::results::{Metric, Reference, SuiteResult, bytes_per_op, format_metric_value};
 
 /// The height of a row, which has a label and then the runs, in pixels.
 const ROW_HEIGHT: usize = 38;
@@ -93,9 +91,9 @@ fn render_plot(
 fn limits_on(comparison: &BuildComparison, metric: &Metric) -> Vec<Limit> {
     let mut limits = Vec::new();
     for suite in comparison.suites() {
-        if let Some(&value) = suite.limits.get(metric) {
+        if let Some(bound) = suite.limit(metric) {
             let name = suite.short_name();
-            let bound = format_bound(metric, value);
+            let value = bound.value();
             let label = format!("Fly.io's limit, {name}: {bound}");
             limits.push(Limit { label, value });
         }

@@ -335,9 +335,10 @@ impl Build {
     /// Returns a phrase such as "3d (msgs/op)", if any counted run misses a limit of `suite`.
     fn missed_limits(&self, suite: &Suite) -> Option<String> {
         let mut names = Vec::new();
-        for (metric, &limit) in &suite.limits {
+        for metric in suite.limits.keys() {
+            let limit = suite.limit(metric)?;
             let mut values = self.counted_runs().filter_map(|run| run.value(metric));
-            if values.any(|value| !metric.is_within(value, limit)) {
+            if values.any(|value| !limit.allows(value)) {
                 names.push(metric.name());
             }
         }

@@ -13,13 +13,17 @@ use maud::{Html, html};
 
 use crate::report::page;
 use crate::results::{
-    MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus, format_bound,
+    MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus,
     section_for,
 };
 use crate::simulation::Run;
 use crate::spec::{SuiteTag, own_program_name};
 use crate::stored::{StoredAssessment, StoredRun};
+use crate::suite::{Bound, Suite};
 use crate::table::Table;
+
+/// Returns one kind of a suite's targets for a metric.
+type TargetOf = fn(&Suite, &Metric) -> Option<Bound>;
 
 /// The styles of this part of the page.
 pub(super) const STYLE: &str = "
@@ -220,10 +224,13 @@ fn render_metrics(alone: &SuiteResult, worst: Option<&SuiteResult>, seeds: &[Opt
     let worst_title = format!("worst of {} runs", seeds.len());
     let worst = worst.map(|result| (worst_title.as_str(), result));
     let yours = Vec::from_iter(worst.into_iter().chain([("this run", alone)]));
-    let targets: Vec<_> = [("Fly.io's limit", &suite.limits), ("goal", &suite.goals)]
-        .into_iter()
-        .filter(|(_, targets)| !targets.is_empty())
-        .collect();
+    let mut targets: Vec<(&str, TargetOf)> = Vec::new();
+    if !suite.limits.is_empty() {
+        targets.push(("Fly.io's limit", Suite::limit));
+    }
+    if !suite.goals.is_empty() {
+        targets.push(("goal", Suite::goal));
+    }
     let header: Vec<&str> = [""]
         .into_iter()
         .chain(yours.iter().map(|(name, _)| *name))
@@ -237,8 +244,8 @@ fn render_metrics(alone: &SuiteResult, worst: Option<&SuiteResult>, seeds: &[Opt
     for metric in &latencies.columns(latencies.main_metrics().into_iter().chain(targeted)) {
         let mut cells = vec![html! { (latencies.label(metric)) }];
         cells.extend(yours.iter().map(|(_, result)| render_value(result, metric)));
-        cells.extend(targets.iter().map(|(_, targets)| {
-            html! { @if let Some(&target) = targets.get(metric) { (format_bound(metric, target)) } }
+        cells.extend(targets.iter().map(|(_, target_of)| {
+            html! { @if let Some(target) = target_of(suite, metric) { (target.to_string()) } }
         }));
         cells.extend(solutions.iter().map(|(_, solution)| {
             html! { (solution.format_worst(metric)) }
@@ -266,6 +273,6 @@ fn render_value(result: &SuiteResult, metric: &Metric) -> Html {
     let is_missed = result
         .worst(metric)
         .zip(result.suite.target(metric))
-        .is_some_and(|(value, target)| !metric.is_within(value, target));
+        .is_some_and(|(value, target)| !target.allows(value));
     html! { b.missed[is_missed] { (result.format_worst(metric)) @if is_missed { " ✗" } } }
 }

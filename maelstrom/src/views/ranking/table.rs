@@ -1,9 +1,7 @@
 //! Formats rankings as tables, for the console and in Markdown.
 
 use super::{Entry, KEY, NAME_CHARS_MAX, Ranking, Row, with_legends};
-use crate::results::{
-    Assessment, Latencies, Metric, Spread, SuiteResult, format_bound, format_metric_value,
-};
+use crate::results::{Assessment, Latencies, Metric, Spread, SuiteResult};
 use crate::suite::Suite;
 use crate::table::{Table, escape_markdown, line_width, wrap_text};
 
@@ -211,7 +209,9 @@ impl Entry {
         // The table has room only for the ranges of the main metrics.
         let range = Spread::from_runs(&self.result.runs, metric)
             .filter(|_| has_range && Metric::MAIN.contains(metric))
-            .map(|spread| [spread.min, spread.max].map(|value| format_metric_value(metric, value)));
+            .map(|spread| {
+                [spread.min, spread.max].map(|value| self.result.format(metric, Some(value)))
+            });
         match range {
             Some([low, high]) if low != high => format!("{median} ({low}–{high})"),
             _ => median,
@@ -233,7 +233,7 @@ pub(in crate::views) fn assessment_mark(result: &SuiteResult, suite: &Suite) -> 
 
 /// Returns a table cell with the limit of each metric.
 pub(in crate::views) fn limit_cells(suite: &Suite, metrics: &[Metric]) -> Vec<String> {
-    let cell = |metric| Some(format_bound(metric, *suite.limits.get(metric)?));
+    let cell = |metric| Some(suite.limit(metric)?.to_string());
     metrics
         .iter()
         .map(|metric| cell(metric).unwrap_or_default())

@@ -20,11 +20,9 @@ use super::challenge::build_error;
 use super::warnings::warning_lines;
 use super::{LARGER_STABLE_LATENCY_NOTE, add_assessment_notes, command_on};
 use crate::check::Verdict;
-use crate::results::{
-    Bench, Latencies, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, format_bound,
-};
+use crate::results::{Bench, Latencies, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult};
 use crate::spec::{own_program_name, shell_quote};
-use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
+use crate::suite::{Bound, GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
 use crate::table::{Table, line_width, wrap_text};
 
 pub(crate) use rows::RowPrinter;
@@ -423,23 +421,23 @@ fn abort_cause(result: &SuiteResult) -> Option<Vec<String>> {
     Some(words)
 }
 
-/// Formats the worst value of a metric, followed by its limit and its goal. For example, `1.06 ≤ 30 (1.1)` shows the
+/// Formats the worst value of a metric, followed by its limit and its goal. For example, `1.06 < 30 (1.1)` shows the
 /// value 1.06, the limit 30 and the goal 1.1. A `✗` marks a missed limit, or a missed goal that is enforced.
 fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     let suite = &result.suite;
     let value = result.worst(metric);
-    let mark = |target: f64| {
-        if value.is_some_and(|value| !metric.is_within(value, target)) {
+    let mark = |target: Bound| {
+        if value.is_some_and(|value| !target.allows(value)) {
             " ✗"
         } else {
             ""
         }
     };
     let mut text = result.format(metric, value);
-    if let Some(&limit) = suite.limits.get(metric) {
-        text += &format!(" {}{}", format_bound(metric, limit), mark(limit));
+    if let Some(limit) = suite.limit(metric) {
+        text += &format!(" {limit}{}", mark(limit));
     }
-    if let Some(&goal) = suite.goals.get(metric)
+    if let Some(goal) = suite.goal(metric)
         && suite.goal_policy != GoalPolicy::Waived
     {
         let mark = if suite.goal_policy.is_enforced() {
@@ -447,7 +445,7 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
         } else {
             ""
         };
-        text += &format!(" ({goal}{mark})");
+        text += &format!(" ({}{mark})", goal.value());
     }
     text
 }
@@ -511,7 +509,7 @@ fn legend(results: &[SuiteResult]) -> String {
         sentences.push(format!("Worst of {runs}."));
     }
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
-        sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
+        sentences.push("A limit follows <, ≤ or ≥.".to_owned());
     }
     let has_goals = |policy: GoalPolicy| {
         results
@@ -613,17 +611,17 @@ mod tests {
         expect![[r#"
                                                          reply ms     stable ms
             test          verdict  msgs/op               median  max  median     max
-            broadcast-3d  valid    53.20 ≤ 30 ✗ (1.1 ✗)  –       –    254 ≤ 400  488 ≤ 600  NOT SOLVED
+            broadcast-3d  valid    53.20 < 30 ✗ (1.1 ✗)  –       –    254 < 400  488 < 600  NOT SOLVED
                 msgs/op is 53.20, above our goal of 1.1
                 msgs/op is 53.20, above Fly.io's limit of 30
-            broadcast-3d  valid    1.20 ≤ 30 (1.1 ✗)     –       –    254 ≤ 400  488 ≤ 600  MISSED GOAL
+            broadcast-3d  valid    1.20 < 30 (1.1 ✗)     –       –    254 < 400  488 < 600  MISSED GOAL
                 msgs/op is 1.20, above our goal of 1.1
-            broadcast-3d  valid    1.37 ≤ 30 (1.1)       –       –    254 ≤ 400  488 ≤ 600  solved
+            broadcast-3d  valid    1.37 < 30 (1.1)       –       –    254 < 400  488 < 600  solved
                 with --profile frugal
 
             reply latency: from a request to its reply.
             stable latency: until a value is in every read.
-            Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
+            Worst of 1 to 2 runs. A limit follows <, ≤ or ≥. Our goal, in parentheses, counts only in
             simulation.
             1 of 3 solved in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));
     }
@@ -639,14 +637,14 @@ mod tests {
                                                      reply ms     stable ms
             test           verdict  msgs/op          median  max  median     max
             broadcast-3c*  valid    –                –       –    –          700        solved
-            broadcast-3d   valid    1.04 ≤ 30 (1.1)  –       –    254 ≤ 400  488 ≤ 600  solved
+            broadcast-3d   valid    1.04 < 30 (1.1)  –       –    254 < 400  488 < 600  solved
 
             reply latency: from a request to its reply.
             stable latency: until a value is in every read.
             connected latency: how long reads stay stale while a write could reach them.
             * Connected latency. The stable latency in Maelstrom's results.edn can be much larger, because it
             includes the time in which a fault separates the nodes.
-            Fly.io's limit follows ≤ or ≥. Our goal is in parentheses.
+            A limit follows <, ≤ or ≥. Our goal is in parentheses.
             2 of 2 solved in real time."#]].assert_eq(&to_text(&results));
     }
 

@@ -113,7 +113,7 @@ mod tests {
                                                     reply ms      stable ms
             test          verdict  msgs/op          median  max   median       max
             broadcast-3a  valid    0.00 (0)         –       –     –            –            solved
-            broadcast-3e  valid    0.44 ≤ 20 (0.5)  –       –     755 ≤ 1000   1490 ≤ 2000  solved
+            broadcast-3e  valid    0.44 < 20 (0.5)  –       –     755 < 1000   1490 < 2000  solved
                 with --profile frugal
 
                                     reply ms

@@ -118,10 +118,10 @@ impl TuningReport<'_> {
                 .iter()
                 .filter_map(|trial| trial.usage(&self.tuning.target))
         };
-        let mut fast_usages = usages().filter(|usage| usage.latency <= 1.0).peekable();
+        let mut fast_usages = usages().filter(|usage| usage.latency < 1.0).peekable();
         let is_trade_off = fast_usages.peek().is_some()
-            && fast_usages.all(|usage| usage.messages > 1.0)
-            && usages().any(|usage| usage.messages <= 1.0);
+            && fast_usages.all(|usage| usage.messages >= 1.0)
+            && usages().any(|usage| usage.messages < 1.0);
         let trade_off = if is_trade_off {
             "Those that are fast enough send too many messages. "
         } else if self.tuning.is_stopped_by_message_limit() {
@@ -152,11 +152,12 @@ impl TuningReport<'_> {
             .iter()
             .zip(names)
             .filter_map(|(metric, (name, unit))| {
-                let limit = *result.suite.limits.get(metric)?;
-                let value = result.worst(metric).filter(|value| *value > limit)?;
+                let limit = result.suite.limit(metric)?;
+                let value = result.worst(metric).filter(|value| !limit.allows(*value))?;
                 Some(format!(
-                    "{name} is {}{unit} (limit {limit})",
-                    format_metric_value(metric, value)
+                    "{name} is {}{unit} (limit {})",
+                    format_metric_value(metric, value),
+                    limit.value()
                 ))
             })
             .collect();
@@ -230,7 +231,7 @@ impl TuningReport<'_> {
             .find_map(|[shorter, longer]| {
                 let has_excess = match shorter.status() {
                     // A run is aborted only far above the limit.
-                    Status::Storm => longer.usage(&self.tuning.target)?.messages <= 1.0,
+                    Status::Storm => longer.usage(&self.tuning.target)?.messages < 1.0,
                     _ => scaled_cost(shorter)? > EXCESS_GROWTH_MIN * scaled_cost(longer)?,
                 };
                 (has_excess && shorter.setting.scale().factor() < 1.0).then_some(shorter)

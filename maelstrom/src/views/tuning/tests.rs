@@ -45,8 +45,8 @@ fn table_ends_with_the_factor_to_apply() {
           ×2             5.50     0.2  0.4    1100    2100         –     1 run  ✗   ✗
           ×4            fails
             Aborted: n0 exited
-          3d's limit     ≤ 30                ≤ 400   ≤ 600
-          3e's limit     ≤ 20               ≤ 1000  ≤ 2000
+          3d's limit     < 30                < 400   < 600
+          3e's limit     < 20               < 1000  < 2000
         At a median near 300 ms, you send 27.50 msgs/op and our simple solution 1.07.
         Chart: chart.svg
 

@@ -28,7 +28,7 @@ const RESERVE: u64 = 50_000;
 /// messages per second each, which is wasteful but bounded. A higher rate lets such runs take minutes.
 const MESSAGES_PER_NODE_SECOND: u64 = 8_000;
 
-/// The refill for each client request, so that the budget grows with the load. Fly.io's limits allow at most 30.
+/// The refill for each client request, so that the budget grows with the load. Fly.io's limits require fewer than 30.
 const MESSAGES_PER_REQUEST: u64 = 100;
 
 /// The explanation examines the latest messages, up to this total size.

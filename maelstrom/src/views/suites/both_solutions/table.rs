@@ -3,7 +3,8 @@
 use eddy_harness::tools::text::counted;
 
 use super::{Row, format_percent, shows_workload_metrics, solution_name};
-use crate::results::{Latencies, Metric, SuiteResult, SuiteStatus, format_bound};
+use crate::results::{Latencies, Metric, SuiteResult, SuiteStatus};
+use crate::suite::Bound;
 use crate::table::Table;
 use crate::views::describe_network;
 use crate::views::suites::{CONNECTED_MARK, abort_cause, add_notes, title_metric};
@@ -259,16 +260,15 @@ impl Layout<'_> {
     }
 
     fn add_limits(&self, table: &mut Table, result: &SuiteResult) {
-        let limits = &result.suite.limits;
-        if limits.is_empty() {
+        if result.suite.limits.is_empty() {
             return;
         }
         let cells: Vec<String> = self
             .metrics
             .iter()
-            .map(|metric| match limits.get(&result.shown(metric)) {
-                Some(&limit) if *metric == Metric::Ok => format_bound(metric, 100.0 * limit),
-                Some(&limit) => format_bound(metric, limit),
+            .map(|metric| match result.suite.limit(&result.shown(metric)) {
+                Some(Bound::AtLeast(fraction)) => Bound::AtLeast(100.0 * fraction).to_string(),
+                Some(limit) => limit.to_string(),
                 None => String::new(),
             })
             .collect();
@@ -285,7 +285,7 @@ fn value_cell(result: &SuiteResult, metric: &Metric) -> String {
         _ => result.format(metric, value),
     };
     match value.zip(result.suite.target(metric)) {
-        Some((value, target)) if !metric.is_within(value, target) => format!("✗ {text}"),
+        Some((value, target)) if !target.allows(value) => format!("✗ {text}"),
         _ => text,
     }
 }

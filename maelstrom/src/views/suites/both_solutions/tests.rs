@@ -216,9 +216,9 @@ fn fullest_screen_keeps_what_explains_the_table() {
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*†       11.50     567    8765     11.50     567    1357
         3d  25 nodes, 100 ms per hop     1.25     400     600      1.25     400     600
-            Fly.io's limit               ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
+            Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
         3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
-            Fly.io's limit               ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
+            Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*†            4.00     567    8765      4.00    1000    3000
         broadcast-partition-frugal*†     4.00     567    8765      4.00    2000    4000
@@ -286,9 +286,9 @@ fn solutions_are_side_by_side_with_the_limits() {
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*        11.50     567    8765     11.50     567    1357
         3d  25 nodes, 100 ms per hop     1.25     400     600      1.00     400     600
-            Fly.io's limit               ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
+            Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
         3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
-            Fly.io's limit               ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
+            Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*             4.00     567    8765      4.00    1000    3000
         broadcast-partition-frugal*      4.00     567    8765      4.00    2000    4000
@@ -325,11 +325,11 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
         3b  5 nodes                     11.50    1234    4321       11.50    1234    4321  solved
         3c  5 nodes, partitions*        11.50     567    8765       11.50     567    1357  solved
         3d  25 nodes, 100 ms per hop     1.25     400     600      ✗ 1.30     400     600  MISSED GOAL
-            Fly.io's limit               ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
+            Fly.io's limit               < 30   < 400   < 600        < 30   < 400   < 600
           The hardened solution, in simulation:
             msgs/op is 1.30, above our goal of 1.25
         3e  25 nodes, 100 ms per hop  ✗ 25.00    1000    2000        0.50    1000    2000  NOT SOLVED
-            Fly.io's limit               ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
+            Fly.io's limit               < 20  < 1000  < 2000        < 20  < 1000  < 2000
           The simple solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
         broadcast-swift                                             12.50     100     125  solved
@@ -360,7 +360,7 @@ fn goal_that_is_missed_in_real_time_is_left_to_the_details() {
         on Maelstrom                   simple      stable ms    hardened      stable ms
         test                          msgs/op  median    max     msgs/op  median    max  result
         3d  25 nodes, 100 ms per hop     1.20     400    600        1.50     400    600  solved
-            Fly.io's limit               ≤ 30   ≤ 400  ≤ 600        ≤ 30   ≤ 400  ≤ 600
+            Fly.io's limit               < 30   < 400  < 600        < 30   < 400  < 600
 
         Both solutions solved broadcast-3d.
         In 3d, hardened sent 1.50 msgs/op (simple: 1.20) and 123 bytes/op (123), at a median stable latency
@@ -418,9 +418,9 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*†       11.50     567    8765     11.50     567    1357
         3d  25 nodes, 100 ms per hop     1.25     400     600      1.25     400     600
-            Fly.io's limit               ≤ 30   ≤ 400   ≤ 600      ≤ 30   ≤ 400   ≤ 600
+            Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
         3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
-            Fly.io's limit               ≤ 20  ≤ 1000  ≤ 2000      ≤ 20  ≤ 1000  ≤ 2000
+            Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*†            4.00     567    8765      4.00    1000    3000
         broadcast-partition-frugal*†     4.00     567    8765      4.00    2000    4000
