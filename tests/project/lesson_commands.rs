@@ -243,16 +243,23 @@ pub(crate) fn seed_count(line: &str) -> u64 {
         let challenge = suite.challenge.as_deref().unwrap_or_default();
         suite.name == name || challenge.starts_with(name)
     };
-    let operation_count = |suite: &Suite| {
+    let count_for = |suite: &Suite| {
         let options = format!("{line} {}", suite.options);
-        number_after("--rate", &options).unwrap() * number_after("--time-limit", &options).unwrap()
+        let [rate, seconds, nodes] = ["--rate", "--time-limit", "--node-count"]
+            .map(|name| number_after(name, &options).unwrap());
+        match rate * seconds {
+            ..=500 => 10,
+            operations @ ..=5000 if operations * nodes <= 10_000 => 10,
+            ..=5000 => 3,
+            _ => 2,
+        }
     };
-    match suites().iter().filter(is_named).map(operation_count).max() {
-        Some(..=500) => 10,
-        Some(..=5000) => 3,
-        Some(_) => 2,
-        None => panic!("`{line}` names no suite"),
-    }
+    suites()
+        .iter()
+        .filter(is_named)
+        .map(count_for)
+        .min()
+        .unwrap_or_else(|| panic!("`{line}` names no suite"))
 }
 
 /// Returns the value of the first occurrence of `option`.
@@ -324,7 +331,8 @@ fn test_that_maelstrom_cannot_run_is_marked() {
 #[test]
 fn every_command_runs_fewer_seeds_than_lie_between_two_first_seeds() {
     assert_eq!(seed_count("eddy test 3c"), 10);
-    assert_eq!(seed_count("eddy test 5b --time-limit 2"), 3);
+    assert_eq!(seed_count("eddy test 5b --time-limit 2"), 10);
+    assert_eq!(seed_count("eddy test 3"), 3);
     for claim in all_claims() {
         assert!(seed_count(&claim.command.line) <= SEED_SPACING, "{claim}");
     }

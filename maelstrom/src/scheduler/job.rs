@@ -301,12 +301,30 @@ mod tests {
     }
 
     #[test]
+    fn cheap_challenge_misses_a_bug_of_every_third_run_less_than_once_in_fifty() {
+        let count = |name| seeds(name, "", None).unwrap().len();
+        for name in ["1", "3a", "3b", "3c", "4"] {
+            let miss_probability = (2.0_f64 / 3.0).powi(count(name) as i32);
+            assert!(miss_probability < 1.0 / 50.0, "{name}");
+        }
+        assert_eq!(["2", "3d", "5a", "6c"].map(count), [2, 3, 2, 2]);
+    }
+
+    #[test]
     fn both_solutions_are_compared_under_the_faults_of_several_seeds() {
-        for name in ["broadcast-partition", "kafka-pause", "pn-counter"] {
+        for (name, count) in [
+            ("broadcast-partition", 3),
+            ("kafka-pause", 10),
+            ("pn-counter", 10),
+        ] {
             let suites = Suite::adapt(Suite::named(name).unwrap(), None, None, &[]);
             for suite in Suite::with_simple_solution(suites) {
                 let task = Task::new(suite, Path::new("node"), &Workbench::new()).unwrap();
-                assert_eq!(Job::simulated(&task).unwrap().seeds.count(), 3, "{name}");
+                assert_eq!(
+                    Job::simulated(&task).unwrap().seeds.count(),
+                    count,
+                    "{name}"
+                );
             }
         }
     }

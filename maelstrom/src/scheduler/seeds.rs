@@ -23,6 +23,10 @@ use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
 use crate::workload::Settings;
 
+/// The largest product of operations and nodes for which a run costs about as much as one of challenge 4, whose product
+/// is 6,000. Most programs tell every node about every write, so the product predicts the number of messages.
+const MAX_CHEAP_RUN_SIZE: f64 = 10_000.0;
+
 /// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
 /// seeds into shards. Each machine then runs only its own shard.
 #[derive(Clone, Debug, PartialEq)]
@@ -137,12 +141,17 @@ pub(super) fn expected_operations(settings: &Settings) -> f64 {
 
 /// Returns the default number of seeds for a job that runs in simulation.
 ///
-/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests are slow: a node
-/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is just
-/// enough to report a metric's minimum and maximum.
+/// A cheap run gets 10 seeds. A bug that shows in a third of all runs, such as a stale final read in challenge 4, then
+/// escapes with a probability of (2/3)^10, or 1.7 %. With 9 seeds, it would escape more than once in 50 tests.
+///
+/// Large tests are slow: a node written in Go needs several seconds for 20,000 operations. They therefore get only two
+/// seeds, which is just enough to report a metric's minimum and maximum.
 pub(super) fn default_seed_count(settings: &Settings) -> u64 {
-    match expected_operations(settings) {
+    let operations = expected_operations(settings);
+    let is_cheap = operations * settings.nodes.len() as f64 <= MAX_CHEAP_RUN_SIZE;
+    match operations {
         ..=500.0 => 10,
+        ..=5000.0 if is_cheap => 10,
         ..=5000.0 => 3,
         _ => 2,
     }

@@ -165,7 +165,7 @@ impl ScorecardLine {
             .map(|comparison| {
                 let values = json!({
                     "worst": comparison.user_value,
-                    "limit": comparison.limit,
+                    "limit": comparison.limit.map(Bound::value),
                     "ours": comparison.reference_value,
                 });
                 (comparison.metric.name().to_owned(), values)

@@ -95,7 +95,7 @@ fn challenge_4_tells_a_slow_counter_from_a_long_partition() {
     }
     let dir = tempfile::tempdir().unwrap();
     write_python_program(&dir, "counter", GOSSIP_COUNTER);
-    let fast = run_eddy(&dir, "test 4 -v --bin counter -- 0.2", 0);
+    let fast = run_eddy(&dir, "test 4 --seeds 3 -v --bin counter -- 0.2", 0);
     let connected = max_in_table(&fast, "connected");
     assert!(connected > 3000.0, "{fast}");
     // The totals may travel through a third node, which takes two intervals.
@@ -104,11 +104,11 @@ fn challenge_4_tells_a_slow_counter_from_a_long_partition() {
     let named = format!("with a connected latency of {connected} ms.");
     assert!(unwrapped(&fast).contains(&named), "{fast}");
 
-    let slow = run_eddy(&dir, "test 4 --bin counter -- 2", 0);
+    let slow = run_eddy(&dir, "test 4 --seeds 3 --bin counter -- 2", 0);
     assert!(max_in_table(&slow, "healed") > 1500.0, "{slow}");
     let page = fs::read_to_string(dir.path().join("store/latest/index.html")).unwrap();
     assert!(page.contains("healed latency"));
-    let ranking = run_eddy(&dir, "rank 4 --bin counter -- 0.2", 0);
+    let ranking = run_eddy(&dir, "rank 4 --seeds 3 --bin counter -- 0.2", 0);
     assert!(ranking.contains("healed latency: "), "{ranking}");
 }
 
