@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use clap::Args;
 
 use crate::Workbench;
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::scheduler::{RunPreferences, Task};
 use crate::spec::values::{parse_interval, parse_jobs};
 use crate::spec::{Seeds, TestConfig, has_option};
@@ -50,7 +50,7 @@ impl HarnessOptions {
     /// time, Eddy in simulation, or Maelstrom). An empty list selects the default harness.
     pub(super) fn run_preferences(
         &self,
-        benches: impl IntoIterator<Item = Bench>,
+        benches: impl IntoIterator<Item = Harness>,
     ) -> RunPreferences {
         RunPreferences {
             benches: benches.into_iter().collect(),

@@ -12,7 +12,7 @@ use super::usage_error;
 use crate::Workbench;
 use crate::exit::exit_code;
 use crate::programs::{Program, Programs, Terminal, other_workload_suites};
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::scheduler::{HarnessChoice, Task};
 use crate::suite::Suite;
 use crate::views::scorecard::Scorecard;
@@ -61,7 +61,7 @@ pub(super) struct ScorecardOptions {
 
     /// Select the harness; this is not a benchmark [default: `simulated` if possible, otherwise `eddy`]
     #[arg(long, value_enum, value_name = "HARNESS")]
-    bench: Option<Bench>,
+    bench: Option<Harness>,
 
     #[command(flatten)]
     harness: HarnessOptions,

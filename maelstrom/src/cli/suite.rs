@@ -1,7 +1,7 @@
 //! `eddy suite`: runs tests and checks their metrics against limits and goals.
 //!
 //! A `Suite` is a named test of one program. The built-in tests include Fly.io's official challenges. A *limit* is set
-//! by Fly.io, and a *goal* by the test's author. A `Bench` is the harness that runs a test: Eddy in real time, Eddy in
+//! by Fly.io, and a *goal* by the test's author. A `Harness` is the harness that runs a test: Eddy in real time, Eddy in
 //! virtual time, or Maelstrom.
 //!
 //! Each challenge has a lesson, which develops our solution in several *steps*. A command-line option of the node, such
@@ -22,7 +22,7 @@ use crate::Workbench;
 use crate::exit::suite_exit_code;
 use crate::history::read_text;
 use crate::programs::expand_home;
-use crate::results::{Bench, SuiteResult};
+use crate::results::{Harness, SuiteResult};
 use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Storage, Task};
 use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
@@ -123,12 +123,12 @@ enum BenchOption {
 }
 
 impl BenchOption {
-    fn benches(self) -> Vec<Bench> {
+    fn benches(self) -> Vec<Harness> {
         match self {
-            BenchOption::Eddy => vec![Bench::Eddy],
-            BenchOption::Simulated => vec![Bench::Simulated],
-            BenchOption::Maelstrom => vec![Bench::Maelstrom],
-            BenchOption::Both => vec![Bench::Eddy, Bench::Maelstrom],
+            BenchOption::Eddy => vec![Harness::Eddy],
+            BenchOption::Simulated => vec![Harness::Simulated],
+            BenchOption::Maelstrom => vec![Harness::Maelstrom],
+            BenchOption::Both => vec![Harness::Eddy, Harness::Maelstrom],
         }
     }
 }
@@ -222,7 +222,11 @@ fn print_links(options: &SuiteOptions, jobs: &[Job], results: &[SuiteResult], js
 /// suite finishes, because a Maelstrom run takes minutes.
 fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     print("");
-    if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
+    if harness
+        .jobs
+        .iter()
+        .all(|job| job.bench != Harness::Maelstrom)
+    {
         let results = harness.run()?;
         print(&suites::to_text(&results));
         return Ok(results);
@@ -248,7 +252,7 @@ fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
 /// Maelstrom, each suite also gets a line as soon as it finishes.
 fn run_and_compare(harness: &HarnessChoice, is_verbose: bool) -> Result<Vec<SuiteResult>> {
     let results = harness.run_each(|_, result| {
-        if result.bench == Bench::Maelstrom {
+        if result.bench == Harness::Maelstrom {
             print(&both_solutions::progress_line(result));
         }
     })?;

@@ -14,7 +14,7 @@ use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
-use crate::results::{Bench, Reference};
+use crate::results::{Harness, Reference};
 use crate::scheduler::{HarnessChoice, Task};
 use crate::suite::Suite;
 use crate::table::wrap_text;
@@ -66,7 +66,7 @@ pub(super) struct TuneOptions {
     /// Select the harness; `maelstrom` needs --parameter [default: `simulated` if possible, otherwise
     /// `eddy`]
     #[arg(long, value_enum, value_name = "HARNESS")]
-    bench: Option<Bench>,
+    bench: Option<Harness>,
 
     #[command(flatten)]
     harness: HarnessOptions,
@@ -95,7 +95,7 @@ pub(super) fn run(options: &TuneOptions, workbench: &Workbench) -> Result<u8> {
     let harness = HarnessChoice::choose(slice::from_ref(&task), preferences.clone(), workbench)?;
     let job = &harness.jobs[0];
     eprint_line(wrap_text(&harness.announcement, ""));
-    if job.bench == Bench::Eddy && options.parameter.is_none() {
+    if job.bench == Harness::Eddy && options.parameter.is_none() {
         eprint_line(wrap_text(REAL_TIME_NOTE, ""));
     }
     let experiment = Experiment {
@@ -159,7 +159,7 @@ fn build_task(options: &TuneOptions, suite: &Suite, workbench: &Workbench) -> Re
         );
     } else {
         ensure!(
-            options.bench != Some(Bench::Maelstrom),
+            options.bench != Some(Harness::Maelstrom),
             "Maelstrom cannot scale a program's timers: leave out --bench, or vary a setting of your own with --parameter"
         );
     }

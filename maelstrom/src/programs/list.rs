@@ -11,7 +11,7 @@ use eddy_harness::tools::names::unknown;
 
 use super::Program;
 use crate::history::read_text;
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::spec::shell_quote;
 use crate::suite::Suite;
 use crate::toml_file;
@@ -122,12 +122,12 @@ impl Program {
     }
 
     /// Returns the executable and the arguments with which `bench`, or the default harness, starts this program.
-    pub(crate) fn command_line_on(&self, bench: Option<Bench>) -> (PathBuf, Vec<String>) {
+    pub(crate) fn command_line_on(&self, bench: Option<Harness>) -> (PathBuf, Vec<String>) {
         // Eddy starts nodes in the current directory. Maelstrom starts them in a temporary directory whose path is unknown
         // here.
         let node_directory = std::env::current_dir()
             .ok()
-            .filter(|_| bench != Some(Bench::Maelstrom));
+            .filter(|_| bench != Some(Harness::Maelstrom));
         self.command_line_for_directory(node_directory.as_deref())
     }
 

@@ -8,10 +8,10 @@
 //! limits. A [`SuiteResult`], which holds the runs of one suite, also checks the goals.
 
 mod assessment;
-mod bench;
 mod bytes;
 mod curve;
 mod handler_problems;
+mod harness;
 mod latency;
 mod lessons;
 mod load;
@@ -27,7 +27,6 @@ mod targets;
 mod warnings;
 
 pub(crate) use assessment::{Assessment, reported_verdict};
-pub(crate) use bench::Bench;
 pub(crate) use bytes::{MISSING_BYTES_NOTE, bytes_per_op};
 pub use curve::ScaledReference;
 pub(crate) use eddy_harness::run::metrics::{Metric, Metrics};
@@ -36,6 +35,7 @@ pub(crate) use eddy_inspect::metrics::{
     lost_value_count, never_seen_count,
 };
 pub(crate) use handler_problems::{format_handler_problems, is_handler_problem};
+pub(crate) use harness::Harness;
 pub(crate) use latency::{late_replies_can_explain, latency_threshold};
 pub(crate) use lessons::section_for;
 pub(crate) use load::MachineLoad;

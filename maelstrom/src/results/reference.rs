@@ -17,7 +17,7 @@ use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Bench, Metric, Metrics, Origin, RunResult, SuiteResult, bytes_per_op, never_seen_count,
+    Harness, Metric, Metrics, Origin, RunResult, SuiteResult, bytes_per_op, never_seen_count,
 };
 use crate::check::Verdict;
 use crate::suite::{SIMPLE_STRATEGY_ARGS, Suite, selects_step};
@@ -173,13 +173,12 @@ impl Reference {
     pub(crate) fn to_result(&self, suite: &Suite, seed_count: usize) -> SuiteResult {
         let runs = self.runs.iter().take(seed_count);
         let runs = runs.map(ReferenceRun::to_result).collect();
-        let with_partitions = self
-            .failed_partition_run
-            .as_ref()
-            .map(|run| SuiteResult::new(Suite::default(), Bench::Simulated, vec![run.to_result()]));
+        let with_partitions = self.failed_partition_run.as_ref().map(|run| {
+            SuiteResult::new(Suite::default(), Harness::Simulated, vec![run.to_result()])
+        });
         SuiteResult {
             with_partitions: with_partitions.map(Box::new),
-            ..SuiteResult::new(suite.clone(), Bench::Simulated, runs)
+            ..SuiteResult::new(suite.clone(), Harness::Simulated, runs)
         }
     }
 }

@@ -26,7 +26,8 @@ use eddy_harness::tools::text::counted;
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_goals, missed_limits, worst_value};
 use super::{
-    Assessment, Bench, Metric, RunResult, SuiteStatus, format_handler_problems, is_handler_problem,
+    Assessment, Harness, Metric, RunResult, SuiteStatus, format_handler_problems,
+    is_handler_problem,
 };
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
@@ -53,7 +54,7 @@ pub(crate) struct SuiteResult {
     /// The suite that was run.
     pub suite: Suite,
     /// The test harness that ran the suite, such as Eddy or Maelstrom.
-    pub bench: Bench,
+    pub bench: Harness,
     /// Why the harness skipped the suite, or `None` if the suite ran.
     pub skip_reason: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
@@ -72,7 +73,7 @@ pub(crate) struct SuiteResult {
 
 impl SuiteResult {
     /// Creates a suite result from the results of the individual runs.
-    pub(crate) fn new(suite: Suite, bench: Bench, runs: Vec<RunResult>) -> SuiteResult {
+    pub(crate) fn new(suite: Suite, bench: Harness, runs: Vec<RunResult>) -> SuiteResult {
         SuiteResult {
             suite,
             bench,
@@ -222,7 +223,10 @@ impl SuiteResult {
 
     /// Returns the total virtual time of the runs. Runs in real time have none.
     pub(crate) fn virtual_time(&self) -> Duration {
-        let simulated_runs = self.runs.iter().filter(|_| self.bench == Bench::Simulated);
+        let simulated_runs = self
+            .runs
+            .iter()
+            .filter(|_| self.bench == Harness::Simulated);
         simulated_runs.map(|run| run.counts.virtual_time).sum()
     }
 
@@ -554,7 +558,7 @@ impl SuiteResult {
             run
         };
         let suite = Suite::named(suite).unwrap().remove(0);
-        SuiteResult::new(suite, Bench::Eddy, runs.iter().map(run).collect())
+        SuiteResult::new(suite, Harness::Eddy, runs.iter().map(run).collect())
     }
 
     /// Creates a result for challenge 3d with a goal of 1.1 messages per operation. The result has one valid run for

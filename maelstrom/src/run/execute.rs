@@ -18,7 +18,7 @@ use eddy_supervised_host::SupervisedHost;
 use super::ScaledHost;
 use crate::check::AbortCause;
 use crate::history::History;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::session::Program;
 use crate::simulation::{Run, Warning};
@@ -64,7 +64,7 @@ impl TestSpec {
         run.failure().is_some()
             || result.has_bug()
             || self.suite_tags.iter().any(|tag| {
-                let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
+                let suite = SuiteResult::new(tag.suite.clone(), Harness::Eddy, Vec::new());
                 suite.failure_reason(&result).is_some()
             })
     }

@@ -8,7 +8,7 @@ use super::console::print_fitted;
 use super::{explain_simulation_only_failure, housekeeping, print_run, run_and_check, shrink};
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::results::{Bench, RunResult};
+use crate::results::{Harness, RunResult};
 use crate::seed::Seed;
 use crate::simulation::Run;
 use crate::spec::{Output, Reporting, TestSpec};
@@ -43,7 +43,7 @@ pub(crate) fn run_and_print(
         warn_if_simulator_is_at_fault(spec, seed, &result);
         // Print any notes on files now, because the verdict must be the last line of output.
         if let Ok(program) = spec.program() {
-            program.note_shared_files(&result, Bench::Eddy);
+            program.note_shared_files(&result, Harness::Eddy);
         }
         housekeeping::warn_if_store_is_large();
         will_shrink = reporting.shrink && can_shrink(spec, &result);

@@ -12,7 +12,7 @@ use super::board::Board;
 use super::maelstrom::Maelstrom;
 use super::{Job, Purpose, RunPreferences};
 use crate::check::AbortCause;
-use crate::results::{Assessment, Bench, MachineLoad, Origin, RunResult};
+use crate::results::{Assessment, Harness, MachineLoad, Origin, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::session::Monitor;
@@ -32,18 +32,18 @@ impl Job {
             program.count_run();
         }
         let attempt = match maelstrom {
-            Some(maelstrom) if self.bench == Bench::Maelstrom => maelstrom.run(spec),
+            Some(maelstrom) if self.bench == Harness::Maelstrom => maelstrom.run(spec),
             _ => self.purpose.perform(spec, seed, is_first_run),
         };
         let mut result = match attempt {
             Ok(result) => result,
             Err(error) if error.is::<Interrupted>() => return None,
-            Err(error) if self.bench == Bench::Maelstrom => {
+            Err(error) if self.bench == Harness::Maelstrom => {
                 RunResult::of_error(AbortCause::Harness, &error)
             }
             Err(error) => run::result_from_error(spec, seed, &error),
         };
-        if self.bench != Bench::Simulated {
+        if self.bench != Harness::Simulated {
             result.origin.load = result
                 .origin
                 .directory
@@ -145,7 +145,7 @@ impl Job {
     pub(super) fn mark_unstored_failure(&self, run: &mut RunResult) {
         // The replay has no message limit, so it may pass although nothing has changed.
         let may_have_flooded = self.spec.message_limit.is_some() && run.verdict().is_none();
-        if self.bench == Bench::Simulated
+        if self.bench == Harness::Simulated
             && !may_have_flooded
             && run.origin.directory.is_none()
             && run.has_bug()

@@ -22,7 +22,7 @@ use indicatif::ProgressBar;
 use super::announcer::Announcer;
 use super::early_failure::failure_line;
 use super::{Job, Purpose, RunPreferences};
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::seed::Seed;
 use crate::session::Monitor;
 
@@ -235,8 +235,8 @@ impl State<'_> {
 
         let has_own_progress = match job.purpose {
             // The console has a bar for a terminal, and the log of a real-time run follows the clock.
-            Purpose::Show(..) => job.bench != Bench::Simulated || io::stderr().is_terminal(),
-            _ => job.bench == Bench::Maelstrom,
+            Purpose::Show(..) => job.bench != Harness::Simulated || io::stderr().is_terminal(),
+            _ => job.bench == Harness::Maelstrom,
         };
         if self.bar.is_hidden() && !has_own_progress && Instant::now() >= self.next_line_at {
             self.next_line_at = Instant::now() + LINE_INTERVAL;
@@ -267,7 +267,7 @@ impl ActiveRun<'_> {
         let status = self.monitor.status();
         let name = status.name.clone().unwrap_or_default();
         match self.jobs[0].bench {
-            Bench::Maelstrom => name,
+            Harness::Maelstrom => name,
             _ => format!("{name} ({})", status.activity()),
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Job, Purpose};
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::seed::Seed;
 
 /// The number of operations per second that one core can handle in real-time runs. Operations are weighted by cluster
@@ -84,9 +84,9 @@ fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
         // These runs must have the machine to themselves. `Purpose::Show` prints a run to the console, which can show
         // only one run at a time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest`
         // symlink.
-        (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
-        (_, Bench::Simulated) => 1.0,
-        (_, Bench::Eddy) => {
+        (Purpose::Show(..), _) | (_, Harness::Maelstrom) => f64::INFINITY,
+        (_, Harness::Simulated) => 1.0,
+        (_, Harness::Eddy) => {
             let settings = job.test_for_seed(seed).settings;
             let nodes = settings.nodes.len() as f64;
             let real_rate = settings.rate * job.spec.config.timer_scale().factor();

@@ -1,7 +1,7 @@
 //! Decides which test harness runs each task. A *task* is a test suite together with the program under test.
 //!
-//! A [`Bench`] value identifies one of the three harnesses: Eddy in simulation (`Bench::Simulated`), Eddy in real time
-//! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
+//! A [`Harness`] value identifies one of the three harnesses: Eddy in simulation (`Harness::Simulated`), Eddy in real time
+//! (`Harness::Eddy`), or Maelstrom (`Harness::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
 use eddy_harness::cluster::host::Cancellation;
@@ -13,13 +13,13 @@ use super::job::Job;
 use super::maelstrom::{self, DataDir, Maelstrom, Origin};
 use crate::Workbench;
 use crate::exit::usage_error;
-use crate::results::Bench;
+use crate::results::Harness;
 
 /// How an `eddy` subcommand wants its tasks to be run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RunPreferences {
     /// The harnesses given with `--bench`. If the list is empty, [`HarnessChoice::choose`] picks a harness.
-    pub benches: Vec<Bench>,
+    pub benches: Vec<Harness>,
     /// The maximum number of concurrent runs, if the user set one.
     pub max_concurrent_runs: Option<u64>,
     /// Whether the subcommand favors thoroughness over speed.
@@ -66,7 +66,7 @@ impl HarnessChoice {
         .map_err(usage_error)?;
         Job::tag_runs(&mut choice.jobs);
         let needs_data_dir_note = |job: &Job| {
-            job.bench == Bench::Maelstrom
+            job.bench == Harness::Maelstrom
                 && job.skip_reason.is_none()
                 && !job.suite.is_final_or_simple_solution
                 && DataDir::is_needed(&job.spec.config)
@@ -78,15 +78,15 @@ impl HarnessChoice {
     }
 
     fn from_requested_benches(
-        benches: &[Bench],
+        benches: &[Harness],
         tasks: &[Task],
         preferences: RunPreferences,
         workbench: &Workbench,
     ) -> Result<HarnessChoice> {
-        if benches.contains(&Bench::Simulated) {
+        if benches.contains(&Harness::Simulated) {
             SupervisedHost::check_available()?;
         }
-        let maelstrom = if benches.contains(&Bench::Maelstrom) {
+        let maelstrom = if benches.contains(&Harness::Maelstrom) {
             Some(require_maelstrom(tasks)?)
         } else {
             None
@@ -115,9 +115,9 @@ impl HarnessChoice {
         let default = default_harness(tasks, &preferences)?;
         let simulation_check = SupervisedHost::check_available();
         let fallback = if simulation_check.is_ok() {
-            Bench::Simulated
+            Harness::Simulated
         } else {
-            Bench::Eddy
+            Harness::Eddy
         };
         let (announcement, maelstrom) = match default {
             DefaultHarness::Maelstrom(maelstrom) => {
@@ -130,7 +130,7 @@ impl HarnessChoice {
         let build_job = |task| {
             let uses_maelstrom = maelstrom.is_some() && unsupported_reason(task).is_none();
             let bench = if uses_maelstrom {
-                Bench::Maelstrom
+                Harness::Maelstrom
             } else {
                 fallback
             };
@@ -171,21 +171,21 @@ impl HarnessChoice {
 
 /// Returns the harnesses that the user requested. The user can request a harness explicitly with `--bench`, or
 /// implicitly with an option that works only in simulation.
-fn requested_benches(tasks: &[Task], preferences: &RunPreferences) -> Result<Vec<Bench>> {
+fn requested_benches(tasks: &[Task], preferences: &RunPreferences) -> Result<Vec<Harness>> {
     if !tasks.iter().any(|task| task.config.is_simulated()) {
         return Ok(preferences.benches.clone());
     }
     if let Some(other) = preferences
         .benches
         .iter()
-        .find(|bench| **bench != Bench::Simulated)
+        .find(|bench| **bench != Harness::Simulated)
     {
         bail!(
             "--bench {} runs in real time, but another option asks for simulation",
             other.name()
         );
     }
-    Ok(vec![Bench::Simulated])
+    Ok(vec![Harness::Simulated])
 }
 
 /// Returns the message for a harness that the user has named, or that an option needs.
@@ -201,9 +201,9 @@ fn announce_request(tasks: &[Task], preferences: &RunPreferences) -> String {
     let is_requested = |task: &Task| task.config.simulate && !task.suite_has("--simulate");
     match tasks.iter().find_map(simulation_reason) {
         Some(reason) if !tasks.iter().any(is_requested) => {
-            format!("Running {}, because {reason}.", Bench::Simulated.phrase())
+            format!("Running {}, because {reason}.", Harness::Simulated.phrase())
         }
-        _ => format!("Running {}, as requested.", Bench::Simulated.phrase()),
+        _ => format!("Running {}, as requested.", Harness::Simulated.phrase()),
     }
 }
 
@@ -282,11 +282,11 @@ fn announce_eddy(
     let Err(error) = simulation_check else {
         let reason = why_not_maelstrom
             .unwrap_or("it is fast and replays exactly (--bench eddy runs in real time)");
-        return format!("Running {}, because {reason}.", Bench::Simulated.phrase());
+        return format!("Running {}, because {reason}.", Harness::Simulated.phrase());
     };
     let real_time = format!(
         "Running {}, because {}. {}",
-        Bench::Eddy.phrase(),
+        Harness::Eddy.phrase(),
         error.cause(),
         CannotSimulate::container_advice()
     );

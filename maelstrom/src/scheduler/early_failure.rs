@@ -7,7 +7,7 @@ use eddy_harness::analysis::ending::Failure;
 use eddy_harness::run::warning::WarningKind;
 
 use super::{Job, Purpose, RunPreferences, Storage};
-use crate::results::{Assessment, Bench, RunResult, SuiteResult};
+use crate::results::{Assessment, Harness, RunResult, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 
@@ -20,11 +20,11 @@ pub(super) fn failure_line(
 ) -> Option<String> {
     // Without a replay or another run, the job's own result follows at once.
     let ends_job = job.seeds.count() == 1 || job.purpose.stops_after(result);
-    if preferences.prints_each_result && job.bench != Bench::Simulated && ends_job {
+    if preferences.prints_each_result && job.bench != Harness::Simulated && ends_job {
         return None;
     }
     let run = match job.bench {
-        Bench::Maelstrom => "a run".to_owned(),
+        Harness::Maelstrom => "a run".to_owned(),
         _ => format!("seed {seed}"),
     };
     let (conclusion, reason) = match job.purpose {
@@ -36,7 +36,7 @@ pub(super) fn failure_line(
         Purpose::Show(..) | Purpose::Survey | Purpose::Search(_) => ("", describe_bug(result)?),
         // The assessment is open until the run has been compared with one in real time.
         Purpose::Assess(_)
-            if job.bench == Bench::Simulated && run::simulator_symptom(result).is_some() =>
+            if job.bench == Harness::Simulated && run::simulator_symptom(result).is_some() =>
         {
             ("", describe_bug(result)?)
         }
@@ -102,7 +102,7 @@ fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
     }
     let mut suite = job.suite.clone();
     // The machine's load may yet excuse a limit that one of our solutions has missed in real time.
-    let may_be_excused = job.bench != Bench::Simulated && suite.is_final_or_simple_solution;
+    let may_be_excused = job.bench != Harness::Simulated && suite.is_final_or_simple_solution;
     suite.limits.retain(|metric, _| {
         let is_measured = result
             .metrics()

@@ -1,5 +1,5 @@
 //! Defines jobs. A *task* consists of a test suite and a program to test. A *job* is a task plus a list of seeds and a
-//! harness. The type `Bench` selects one of three harnesses: Eddy's simulator, Eddy's real-time runner, or Maelstrom.
+//! harness. The type `Harness` selects one of three harnesses: Eddy's simulator, Eddy's real-time runner, or Maelstrom.
 //!
 //! A job has one of four purposes. `Assess` grades a program, and `Search` looks for a bug. `Survey` counts failures
 //! over many seeds, and `Show` prints each run. A *swarm* is a job that searches for bugs. In a swarm, each seed
@@ -12,7 +12,7 @@ use anyhow::{Result, anyhow, bail};
 use super::seeds::{default_seed_count, expected_operations};
 use super::{Purpose, RunPreferences, SeedList, Task, maelstrom};
 use crate::Workbench;
-use crate::results::{Bench, Metric, Reference};
+use crate::results::{Harness, Metric, Reference};
 use crate::seed::Seed;
 use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
@@ -37,7 +37,7 @@ const REAL_TIME_SWARM_TIME_LIMIT: Duration = Duration::from_secs(150);
 pub(crate) struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
-    pub bench: Bench,
+    pub bench: Harness,
     /// The reason why the harness skips the task, if any.
     pub skip_reason: Option<String>,
     pub purpose: Purpose,
@@ -54,7 +54,7 @@ impl Job {
     /// Returns an error if the options conflict, or if the harness does not support one of them.
     pub(crate) fn new(
         task: &Task,
-        bench: Bench,
+        bench: Harness,
         preferences: &RunPreferences,
         workbench: &Workbench,
     ) -> Result<Job> {
@@ -68,7 +68,7 @@ impl Job {
             _ => anyhow!(problem),
         };
         let mut skip_reason = None;
-        if bench == Bench::Maelstrom {
+        if bench == Harness::Maelstrom {
             if let Some(problem) = maelstrom::unsupported_option(config)
                 .or_else(|| maelstrom::newer_version_needed(config))
             {
@@ -80,12 +80,12 @@ impl Job {
             skip_reason = maelstrom::unsupported_feature(config, maelstrom::is_installed_fault);
         }
         let config = TestConfig {
-            simulate: bench == Bench::Simulated,
+            simulate: bench == Harness::Simulated,
             ..config.clone()
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official_suites = spec.challenges();
-        spec.outlasts_storms = matches!(purpose, Purpose::Show(..)) && bench == Bench::Eddy;
+        spec.outlasts_storms = matches!(purpose, Purpose::Show(..)) && bench == Harness::Eddy;
         // If the command should finish quickly, abort any run that floods the network. Apply this limit only if the
         // test has the official options of a Fly.io challenge. With other options, such as a lower rate, a high number
         // of messages per operation does not imply flooding.
@@ -108,7 +108,7 @@ impl Job {
             spec.config.test_count = None;
         }
         let mut suite = suite.clone();
-        if bench != Bench::Simulated && suite.goal_policy == GoalPolicy::EnforcedInSimulation {
+        if bench != Harness::Simulated && suite.goal_policy == GoalPolicy::EnforcedInSimulation {
             suite.goal_policy = GoalPolicy::ReportOnly;
         }
         let mut purpose = purpose.clone();
@@ -133,7 +133,7 @@ impl Job {
     /// Creates a job that simulates a built-in workload with the default preferences. Fails as [`Job::new`] does.
     pub(crate) fn simulated(task: &Task) -> Result<Job> {
         let preferences = RunPreferences::default();
-        Job::new(task, Bench::Simulated, &preferences, &Workbench::new())
+        Job::new(task, Harness::Simulated, &preferences, &Workbench::new())
     }
 
     /// Returns the seed of each run.
@@ -146,14 +146,14 @@ impl Job {
     /// Returns how long the job keeps starting new runs. Returns `None` if the job has a fixed number of seeds.
     pub(crate) fn time_limit(&self) -> Option<Duration> {
         (self.seeds.count() == UNLIMITED_SEEDS).then_some(match self.bench {
-            Bench::Simulated => SIMULATED_SWARM_TIME_LIMIT,
+            Harness::Simulated => SIMULATED_SWARM_TIME_LIMIT,
             _ => REAL_TIME_SWARM_TIME_LIMIT,
         })
     }
 
     /// Returns whether the job is a swarm that runs in real time.
     pub(crate) fn is_real_time_swarm(&self) -> bool {
-        self.spec.config.swarm && self.bench == Bench::Eddy
+        self.spec.config.swarm && self.bench == Harness::Eddy
     }
 
     /// Returns the test that this job runs for `seed`.
@@ -218,7 +218,7 @@ impl Job {
 }
 
 /// Returns the seeds with which `task` runs on `bench`. `spec` is the task's resolved test.
-fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, String> {
+fn choose_seeds(task: &Task, spec: &TestSpec, bench: Harness) -> Result<SeedList, String> {
     if let Purpose::Show(..) = task.purpose {
         // As in Maelstrom, each run is different unless the user gives a seed.
         return SeedList::of(spec, 1, Some(spec.config.first_seed().0), false);
@@ -227,7 +227,7 @@ fn choose_seeds(task: &Task, spec: &TestSpec, bench: Bench) -> Result<SeedList, 
         1
     } else if matches!(task.purpose, Purpose::Search(_)) {
         UNLIMITED_SEEDS
-    } else if bench == Bench::Simulated && needs_several_seeds(&task.suite) {
+    } else if bench == Harness::Simulated && needs_several_seeds(&task.suite) {
         default_seed_count(&spec.settings)
     } else {
         1

@@ -9,7 +9,7 @@ use anyhow::Result;
 use super::series::{Series, own_series};
 use super::{HarnessChoice, Job, Purpose, RunPreferences, SeedList, Storage, Task};
 use crate::Workbench;
-use crate::results::{Bench, SuiteResult};
+use crate::results::{Harness, SuiteResult};
 use crate::seed::Seed;
 use crate::suite::{GoalPolicy, Suite};
 
@@ -54,7 +54,7 @@ impl Job {
         // Fly.io expects the program to be "much slower", so a value may arrive after the final reads.
         job.spec.looks_only_for_bugs = true;
         let seed = match self.bench {
-            Bench::Maelstrom => None,
+            Harness::Maelstrom => None,
             _ => job.spec.first_seed_that_ends_split(),
         };
         job.seeds = SeedList::single(seed.unwrap_or(Seed(1)));

@@ -1,7 +1,7 @@
 //! Schedules test runs, with as much parallelism as the machine allows. Every command uses this scheduler.
 //!
 //! A *job* is a test with a list of seeds, and has one *run* per seed. A job's `bench` field selects the test harness:
-//! `Bench::Simulated` is Eddy in virtual time, `Bench::Eddy` is Eddy in real time, and `Bench::Maelstrom` is Maelstrom.
+//! `Harness::Simulated` is Eddy in virtual time, `Harness::Eddy` is Eddy in real time, and `Harness::Maelstrom` is Maelstrom.
 //! A `HarnessChoice` holds a list of jobs whose harnesses have been chosen.
 
 #![expect(
@@ -28,7 +28,7 @@ use super::overload::LoadGauge;
 use super::series::{Series, own_series};
 use super::worker::Workers;
 use super::{HarnessChoice, Job, purpose};
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::run::FileBudget;
 use crate::seed::Seed;
 use crate::session::Monitor;
@@ -75,13 +75,13 @@ impl HarnessChoice {
         Series::of(&self.jobs)
             .iter()
             .map(|series| series.job)
-            .filter(|job| job.bench != Bench::Simulated && job.skip_reason.is_none())
+            .filter(|job| job.bench != Harness::Simulated && job.skip_reason.is_none())
             .collect()
     }
 
     fn duration_of(&self, jobs: &[&Job]) -> String {
         let (on_maelstrom, on_eddy): (Vec<&Job>, Vec<&Job>) =
-            jobs.iter().partition(|job| job.bench == Bench::Maelstrom);
+            jobs.iter().partition(|job| job.bench == Harness::Maelstrom);
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let runs_max = self.preferences.max_concurrent_runs;
         format_roughly(total_s(&on_maelstrom) + real_time_seconds(&on_eddy, cores, runs_max))
@@ -105,7 +105,7 @@ impl HarnessChoice {
         let commands: String = self
             .real_time_jobs()
             .into_iter()
-            .filter(|job| job.bench == Bench::Maelstrom)
+            .filter(|job| job.bench == Harness::Maelstrom)
             .map(|job| self.with_maelstrom_command(format!("{}:", job.suite.label()), job) + "\n")
             .collect();
         if !commands.is_empty() && !self.preferences.is_quiet {
@@ -275,7 +275,7 @@ impl<'a> Scheduler<'a, '_> {
             self.start_run((series_index, run_count), seed, demand)?;
             run_count += 1;
             for _ in &job.spec.settings.nodes {
-                if job.bench == Bench::Eddy && cancellation.check().is_ok() {
+                if job.bench == Harness::Eddy && cancellation.check().is_ok() {
                     thread::sleep(STARTUP_TIME_PER_NODE);
                 }
             }
@@ -364,7 +364,7 @@ impl<'a> Scheduler<'a, '_> {
     fn report_run_start(&mut self, (series_index, run_index): RunKey, seed: Seed) -> Monitor {
         let series = &self.series[series_index];
         let mut name = series.job.run_name(seed);
-        if series.job.bench == Bench::Maelstrom {
+        if series.job.bench == Harness::Maelstrom {
             let jobs: Vec<&Job> = self.series[series_index..]
                 .iter()
                 .map(|series| series.job)
@@ -483,7 +483,7 @@ impl<'a> Scheduler<'a, '_> {
     fn store_run(&mut self, job: &'a Job, key: RunKey) -> Result<()> {
         let (series_index, run_index) = key;
         let run = &mut self.series[series_index].runs[run_index];
-        if job.bench != Bench::Simulated || run.origin.directory.is_some() {
+        if job.bench != Harness::Simulated || run.origin.directory.is_some() {
             return Ok(());
         }
         let Some(seed) = run.origin.seed.map(Seed) else {

@@ -8,7 +8,7 @@ use eddy_harness::run::store::RunRecord;
 use jiff::ZonedDateTime;
 
 use super::{Job, Purpose, Storage};
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::session::{Monitor, Session};
 use crate::spec::{RunPlan, TestSpec, build_record};
@@ -89,7 +89,7 @@ impl<'a> Series<'a> {
         }
         // A Maelstrom run needs the whole machine. Put Maelstrom jobs last, so that all other runs can overlap with
         // each other.
-        all_series.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
+        all_series.sort_by_key(|series| series.job.bench == Harness::Maelstrom);
         all_series
     }
 
@@ -123,7 +123,7 @@ impl<'a> Series<'a> {
         // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
         // waiting for earlier seeds. Such a search is not reproducible anyway.
         let run_index = match (&self.job.purpose, self.job.bench) {
-            (Purpose::Search(_), Bench::Eddy) => self.runs.len(),
+            (Purpose::Search(_), Harness::Eddy) => self.runs.len(),
             _ => run_index,
         };
         self.out_of_order.insert(run_index, run);

@@ -14,7 +14,7 @@ use eddy_harness::cluster::host::{CancelReason, Interrupted};
 use super::swarm::{Requirements, Strategy};
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
-use crate::results::{Bench, RunResult};
+use crate::results::{Harness, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
@@ -117,10 +117,10 @@ fn select_for_seed<T>(rotation: &[T], seed: Seed) -> &T {
 
 impl Strategies {
     /// Makes all tests simulated if `harness` is the simulator, and makes them run in real time otherwise.
-    pub(super) fn set_harness(&mut self, harness: Bench) {
+    pub(super) fn set_harness(&mut self, harness: Harness) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
-            spec.config.simulate = harness == Bench::Simulated;
+            spec.config.simulate = harness == Harness::Simulated;
         }
     }
 

@@ -24,7 +24,7 @@ use walkdir::{DirEntry, Metadata, WalkDir};
 use super::files::ProgramText;
 use super::own_output::OwnOutput;
 use super::{Program, is_code, short_path};
-use crate::results::{Bench, RunResult};
+use crate::results::{Harness, RunResult};
 use crate::table::wrap_text;
 
 /// Eddy, Git and build tools write to these directories.
@@ -54,7 +54,7 @@ impl Program {
     }
 
     /// Prints a note, at most once, if `run` did not pass and the nodes seem to keep files in their working directory.
-    pub(crate) fn note_shared_files(&self, run: &RunResult, bench: Bench) {
+    pub(crate) fn note_shared_files(&self, run: &RunResult, bench: Harness) {
         let search = &self.shared_files;
         let is_in_doubt = matches!(
             run.conclusion(),
@@ -80,7 +80,7 @@ impl Program {
             "an earlier test may have affected this one"
         };
         let place = match bench {
-            Bench::Maelstrom => {
+            Harness::Maelstrom => {
                 "$EDDY_DATA_DIR if it is set, and otherwise in a new temporary directory"
             }
             _ => "$EDDY_DATA_DIR, which starts empty in each run",
@@ -160,10 +160,10 @@ fn walk(path: &Path) -> impl Iterator<Item = DirEntry> {
 }
 
 /// Returns the directory in which nodes run. Maelstrom uses Java's temporary directory, which ignores `TMPDIR` on Linux.
-fn working_directory(bench: Bench) -> PathBuf {
+fn working_directory(bench: Harness) -> PathBuf {
     match bench {
-        Bench::Maelstrom if cfg!(target_os = "linux") => "/tmp".into(),
-        Bench::Maelstrom => std::env::temp_dir(),
+        Harness::Maelstrom if cfg!(target_os = "linux") => "/tmp".into(),
+        Harness::Maelstrom => std::env::temp_dir(),
         _ => ".".into(),
     }
 }

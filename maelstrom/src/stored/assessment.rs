@@ -9,7 +9,7 @@ use eddy_harness::run::store::{RunDirectory, RunRecord};
 use serde::{Deserialize, Serialize};
 
 use crate::results::{
-    Assessment, Bench, Metric, Metrics, RunResult, SuiteResult, SuiteStatus, section_for,
+    Assessment, Harness, Metric, Metrics, RunResult, SuiteResult, SuiteStatus, section_for,
 };
 use crate::spec::SuiteTag;
 
@@ -160,7 +160,7 @@ impl SuiteTag {
         SuiteResult {
             has_custom_options: self.has_custom_options,
             // The harness plays no part in an assessment.
-            ..SuiteResult::new(self.suite, Bench::Eddy, vec![run.clone()])
+            ..SuiteResult::new(self.suite, Harness::Eddy, vec![run.clone()])
         }
     }
 }

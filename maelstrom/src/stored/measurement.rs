@@ -13,7 +13,7 @@ use super::StoredRun;
 use crate::check::AbortCause;
 use crate::history::History;
 use crate::results::{
-    Bench, Latencies, Latency, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count,
+    Harness, Latencies, Latency, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count,
     never_seen_count,
 };
 use crate::spec::SuiteTag;
@@ -62,7 +62,7 @@ pub(crate) struct Measurement {
     /// stores it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub series: Option<String>,
-    pub bench: Bench,
+    pub bench: Harness,
     pub status: Status,
     /// The value of each metric, by its name.
     pub metrics: BTreeMap<String, f64>,
@@ -83,7 +83,7 @@ impl Measurement {
     /// Describes a run that has just ended.
     pub(crate) fn new(
         result: &RunResult,
-        bench: Bench,
+        bench: Harness,
         record: RunRecord,
         tags: Vec<SuiteTag>,
     ) -> Measurement {
@@ -229,8 +229,8 @@ impl Measurement {
 
     /// Returns whether both runs simulate the same seed.
     fn has_seed_of(&self, other: &Measurement) -> bool {
-        self.bench == Bench::Simulated
-            && other.bench == Bench::Simulated
+        self.bench == Harness::Simulated
+            && other.bench == Harness::Simulated
             && self.record.seed == other.record.seed
     }
 
@@ -294,9 +294,9 @@ fn finite_metrics(result: &RunResult) -> BTreeMap<String, f64> {
 }
 
 /// Returns the harness that performed a stored run.
-pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
+pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Harness {
     if directory.is_maelstrom_run() {
-        return Bench::Maelstrom;
+        return Harness::Maelstrom;
     }
     // A node without a program ran in the in-process simulator.
     let ran_in_process = record.program.is_empty();
@@ -305,9 +305,9 @@ pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
             .iter()
             .any(|option| option == "--simulate")
     {
-        Bench::Simulated
+        Harness::Simulated
     } else {
-        Bench::Eddy
+        Harness::Eddy
     }
 }
 

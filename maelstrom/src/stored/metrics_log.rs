@@ -10,7 +10,7 @@ use eddy_harness::run::store::{RunDirectory, RunRecord, create_in_store};
 
 use super::measurement::{Measurement, Status, bench_of, test_options};
 use super::{StoredRun, find_runs};
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::spec::SuiteTag;
 
 const FILE_NAME: &str = "metrics.jsonl";
@@ -53,9 +53,9 @@ pub(crate) fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> 
 /// lacks. Shrunk runs are left out.
 pub(crate) fn finished_runs(
     store: &Path,
-    selects: &dyn Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
+    selects: &dyn Fn(Harness, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Measurement> {
-    let is_wanted = |bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
+    let is_wanted = |bench: Harness, record: &RunRecord, tags: &[SuiteTag]| {
         selects(bench, record, tags) && !test_options(record).iter().any(|word| word == "--shrunk")
     };
     let mut runs = read_log(store);

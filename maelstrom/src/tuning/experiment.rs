@@ -9,7 +9,7 @@ use eddy_harness::tools::text::list;
 
 use super::{Parameter, Round, Setting, Trial, Tuning, has_trade_off};
 use crate::Workbench;
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::scheduler::{HarnessChoice, Job, RunPreferences, Task};
 use crate::suite::Suite;
 use crate::table::wrap_text;
@@ -103,7 +103,7 @@ impl Experiment<'_> {
         let mut config = setting.apply(&self.task.config);
         config.seeds = None;
         config.test_count = Some(positions.end - positions.start);
-        if self.job.bench != Bench::Maelstrom {
+        if self.job.bench != Harness::Maelstrom {
             config.seed = self
                 .job
                 .seeds()

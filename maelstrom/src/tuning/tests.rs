@@ -1,7 +1,7 @@
 //! Tests the search on models of programs, without running any node.
 
 use super::*;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 
 /// Returns a valid run with these metrics.
 pub(crate) fn run(msgs_per_op: f64, median: f64, max: f64) -> RunResult {
@@ -54,7 +54,7 @@ pub(crate) fn search(parameter: Option<&str>, program: impl Fn(f64, u64) -> RunR
         for setting in settings {
             let value = setting.label().trim_start_matches('×').parse().unwrap();
             let runs = seeds.clone().map(|seed| program(value, seed)).collect();
-            let result = SuiteResult::new(tuning.target.clone(), Bench::Simulated, runs);
+            let result = SuiteResult::new(tuning.target.clone(), Harness::Simulated, runs);
             tuning.add(Trial { setting, result });
         }
     }

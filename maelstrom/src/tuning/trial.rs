@@ -1,7 +1,7 @@
 //! The runs of one setting, and how they relate to a challenge's limits.
 
 use super::Setting;
-use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
+use crate::results::{Assessment, Harness, Metric, RunResult, SuiteResult};
 use crate::suite::Suite;
 
 /// Metrics are about the same if they differ by at most these shares. Runs of one seed still differ
@@ -116,7 +116,7 @@ impl Trial {
             let tolerance = match metric.plain() {
                 Metric::MsgsPerOp => MESSAGES_TOLERANCE * a.max(b),
                 // In real time, a single late thread decides the maximum.
-                Metric::Max if self.result.bench != Bench::Simulated => f64::INFINITY,
+                Metric::Max if self.result.bench != Harness::Simulated => f64::INFINITY,
                 _ => (LATENCY_TOLERANCE * a.max(b)).max(LATENCY_TOLERANCE_MS),
             };
             (a - b).abs() <= tolerance

@@ -17,7 +17,7 @@ use super::{headline_status, json, junit, list};
 use crate::check::{AbortCause, PassRules, Verdict};
 use crate::exit::{EXIT_CRASH, exit_code, maelstrom_exit_code};
 use crate::report;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::run::{example_run, last_line};
 use crate::seed::Seed;
 use crate::simulation::Run;
@@ -166,7 +166,11 @@ fn all_renderings_of_a_run_agree() {
         let expected = run.conclusion().name();
         let has_passed = run.conclusion() == Conclusion::Passed;
         seen.insert((expected, run.status()));
-        let test = SuiteResult::new(Suite::of_workload("g-set"), Bench::Eddy, vec![run.clone()]);
+        let test = SuiteResult::new(
+            Suite::of_workload("g-set"),
+            Harness::Eddy,
+            vec![run.clone()],
+        );
         let tests = [test.clone()];
 
         let status = match run.conclusion() {

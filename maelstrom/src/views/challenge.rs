@@ -18,7 +18,7 @@ use super::{
 };
 use crate::programs::command_for_next;
 use crate::report::BuildComparison;
-use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult, section_for};
+use crate::results::{Assessment, Harness, Metric, RunResult, SuiteResult, section_for};
 use crate::run::{LastScreen, Line, detail_lines};
 use crate::scheduler::{Challenge, Job, Purpose};
 use crate::simulation::WarningKind;
@@ -229,7 +229,7 @@ impl ChallengeReport<'_> {
         {
             steps.push(command);
         }
-        let can_shrink = result.bench == Bench::Simulated
+        let can_shrink = result.bench == Harness::Simulated
             && !self.reporting.shrink
             && self.config.shrunk.is_none()
             && featured_run.is_some_and(is_worth_shrinking);
@@ -327,7 +327,7 @@ fn steps_after_success(spec: &TestSpec, result: &SuiteResult) -> Vec<String> {
     // A program that has only run in real time may not work in simulation, so its swarm runs in
     // real time too.
     let (flags, duration) = match result.bench {
-        Bench::Simulated => ("--swarm", "a minute"),
+        Harness::Simulated => ("--swarm", "a minute"),
         _ => ("--swarm --bench eddy", "three minutes"),
     };
     let swarm_command =

@@ -4,7 +4,8 @@ use super::LARGER_STABLE_LATENCY_NOTE;
 use super::scorecard::ScorecardLine;
 use crate::report::BuildComparison;
 use crate::results::{
-    Bench, Latencies, MISSING_BYTES_NOTE, Metric, NEVER_NOTE, Reference, SuiteResult, bytes_per_op,
+    Harness, Latencies, MISSING_BYTES_NOTE, Metric, NEVER_NOTE, Reference, SuiteResult,
+    bytes_per_op,
 };
 use crate::table::{Table, wrap_text};
 
@@ -87,7 +88,7 @@ pub(super) fn format_metrics(
     if result.has_never_seen_writes() && line.has_multiple_nodes() {
         notes.push(NEVER_NOTE.to_owned());
     }
-    if latencies == Latencies::Connected && result.bench == Bench::Maelstrom {
+    if latencies == Latencies::Connected && result.bench == Harness::Maelstrom {
         notes.push(LARGER_STABLE_LATENCY_NOTE.to_owned());
     }
     if let Some((_, ours)) = solutions.first() {
@@ -119,7 +120,7 @@ fn shown_metrics(line: &ScorecardLine, result: &SuiteResult, latencies: Latencie
 
 /// Says how the measurement of our solutions differs from that of the user's program, if it does.
 fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> Option<String> {
-    if yours.bench != Bench::Simulated {
+    if yours.bench != Harness::Simulated {
         Some("Ours ran in simulation.".to_owned())
     } else {
         ours.describe_other_seeds(&yours.seeds())

@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 use eddy_harness::tools::terminal::Color;
 use eddy_harness::tools::text::{counted, list};
 
-use crate::results::{Assessment, Bench, SuiteResult};
+use crate::results::{Assessment, Harness, SuiteResult};
 use crate::run::detail_lines;
 use crate::spec::{TestConfig, TestSpec, own_program_name, shell_quote};
 use crate::stored::describe_slowest_value;
@@ -60,7 +60,7 @@ fn unchecked_recovery_note<'a>(
         .into_iter()
         .filter(|result| result.lacks_recovery_check())
         .map(|result| match result.bench {
-            Bench::Maelstrom => "on Maelstrom".to_owned(),
+            Harness::Maelstrom => "on Maelstrom".to_owned(),
             _ => format!("for {}", result.suite.name),
         })
         .collect();
@@ -115,12 +115,12 @@ pub(crate) fn slowest_values<'a>(
 }
 
 /// Returns a command of Eddy's, such as `test 3d`, in the form that runs it on `bench`. Simulation needs no option.
-fn command_on(bench: Bench, command: &str) -> String {
+fn command_on(bench: Harness, command: &str) -> String {
     let command = format!("{} {command}", own_program_name());
     match (bench, std::env::var("MAELSTROM")) {
-        (Bench::Simulated, _) => command,
+        (Harness::Simulated, _) => command,
         // Make passes its own variables on, so the user's shell may not have this one.
-        (Bench::Maelstrom, Ok(path)) if !path.is_empty() => {
+        (Harness::Maelstrom, Ok(path)) if !path.is_empty() => {
             format!(
                 "MAELSTROM={} {command} --bench maelstrom",
                 shell_quote(&path)
@@ -132,7 +132,7 @@ fn command_on(bench: Bench, command: &str) -> String {
 
 /// Like [`command_on`], followed by the program of `config` and the options that it may need in an
 /// official test.
-fn command_for_program(bench: Bench, command: &str, config: &TestConfig) -> String {
+fn command_for_program(bench: Harness, command: &str, config: &TestConfig) -> String {
     let mut options = TestConfig {
         bin: config.bin.clone(),
         node_args: config.node_args.clone(),
@@ -156,7 +156,7 @@ pub(crate) fn tune_command(result: &SuiteResult, config: &TestConfig) -> Option<
         && (result.has_own_options() || result.suite.has_scaled_timers);
     // Maelstrom cannot scale timers, so its user gets the default harness.
     let bench = match result.bench {
-        Bench::Maelstrom => Bench::Simulated,
+        Harness::Maelstrom => Harness::Simulated,
         bench => bench,
     };
     (misses_limit && is_official && has_trade_off(&result.suite)).then(|| {

@@ -11,7 +11,7 @@ use super::add_assessment_notes;
 use super::json::runs_to_json;
 use super::warnings::warning_lines;
 use crate::results::{
-    Assessment, Bench, Latencies, Metric, Reference, SuiteResult, bytes_per_op,
+    Assessment, Harness, Latencies, Metric, Reference, SuiteResult, bytes_per_op,
     format_metric_or_dash, is_handler_problem,
 };
 use crate::suite::{Bound, Suite};
@@ -206,10 +206,10 @@ impl Scorecard {
         }
     }
 
-    /// Returns the test harness (`Bench`) that performed the runs: Maelstrom, or Eddy in real or simulated time.
-    fn bench(&self) -> Bench {
+    /// Returns the test harness (`Harness`) that performed the runs: Maelstrom, or Eddy in real or simulated time.
+    fn bench(&self) -> Harness {
         let first_result = self.lines.iter().find_map(ScorecardLine::result);
-        first_result.map_or(Bench::Simulated, |result| result.bench)
+        first_result.map_or(Harness::Simulated, |result| result.bench)
     }
 
     fn summary(&self) -> String {

@@ -14,7 +14,7 @@ use super::challenge::{build_error, crash_details, last_screen, protocol_command
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
 use super::{crashes, headline_status};
-use crate::results::{Bench, RunResult, SuiteResult, is_handler_problem};
+use crate::results::{Harness, RunResult, SuiteResult, is_handler_problem};
 use crate::run::{Line, detail_lines};
 use crate::scheduler::{Strategies, Strategy};
 use crate::seed::Seed;
@@ -184,7 +184,7 @@ impl SwarmReport<'_> {
     }
 
     fn is_simulated(&self) -> bool {
-        self.result.bench == Bench::Simulated
+        self.result.bench == Harness::Simulated
     }
 
     /// Explains the failure of `run`, and describes the run's configuration.

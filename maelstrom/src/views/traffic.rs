@@ -24,7 +24,7 @@ use eddy_inspect::traffic::{
 use serde_json::{Value as Json, json};
 
 use super::command_for_program;
-use crate::results::{Bench, MachineLoad, Metric, Reference};
+use crate::results::{Harness, MachineLoad, Metric, Reference};
 use crate::session::{Stamp, short_path};
 use crate::spec::{SuiteTag, TestConfig};
 use crate::suite::Suite;
@@ -242,7 +242,8 @@ impl Report<'_> {
             workload_options: self.record.options.clone(),
             ..TestConfig::default()
         };
-        let command = command_for_program(Bench::Simulated, &format!("tune {challenge}"), &config);
+        let command =
+            command_for_program(Harness::Simulated, &format!("tune {challenge}"), &config);
         let stamp = Stamp::parse(self.record.program_stamp.as_deref().unwrap_or_default());
         let command = stamp.in_environment(&command, &BTreeSet::new());
         Some(format!(

@@ -10,7 +10,7 @@ use eddy_supervised_host::SupervisedHost;
 use super::RankOptions;
 use crate::Workbench;
 use crate::programs::Program;
-use crate::results::{Bench, Reference, SuiteResult};
+use crate::results::{Harness, Reference, SuiteResult};
 use crate::scheduler::Task;
 use crate::spec::{Seeds, TestSpec};
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy};
@@ -65,7 +65,7 @@ impl Contest {
     pub(super) fn tasks(&self, options: &RankOptions, workbench: &Workbench) -> Result<Vec<Task>> {
         let suite = &self.suites[0];
         let is_simulated = || match options.bench {
-            Some(bench) => bench == Bench::Simulated,
+            Some(bench) => bench == Harness::Simulated,
             None => SupervisedHost::check_available().is_ok(),
         };
         let build_task = |program: &Path, args: &[String], name: String| {

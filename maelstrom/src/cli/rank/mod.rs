@@ -18,7 +18,7 @@ use super::usage_error;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
 use crate::programs::{Programs, Terminal};
-use crate::results::{Bench, Reference, SuiteResult};
+use crate::results::{Harness, Reference, SuiteResult};
 use crate::scheduler::{HarnessChoice, Task};
 use crate::views::json::write_file;
 use crate::views::ranking::{Ranking, export, page, table};
@@ -67,7 +67,7 @@ pub(super) struct RankOptions {
     /// Select the harness that runs your programs (and ours, with --measure) [default: `simulated` if possible,
     /// otherwise `eddy`]
     #[arg(long, value_enum, value_name = "HARNESS")]
-    bench: Option<Bench>,
+    bench: Option<Harness>,
 
     #[command(flatten)]
     harness: HarnessOptions,
@@ -231,7 +231,9 @@ fn build_tasks(
     for contest in contests {
         tasks.extend(contest.tasks(options, workbench)?);
     }
-    let has_run_options = options.bench.is_some_and(|bench| bench != Bench::Simulated)
+    let has_run_options = options
+        .bench
+        .is_some_and(|bench| bench != Harness::Simulated)
         || options.harness.has_execution_options();
     ensure!(
         !has_run_options || !tasks.is_empty(),

@@ -11,7 +11,7 @@ use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage_error};
 use crate::report::BuildComparison;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::run::console::print;
 use crate::run::shrink;
 use crate::scheduler::{Challenge, HarnessChoice, RunPreferences};
@@ -83,7 +83,7 @@ pub(super) fn take_challenge_argument(
 pub(super) fn run(
     challenge: &Challenge,
     config: &TestConfig,
-    bench: Option<Bench>,
+    bench: Option<Harness>,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
@@ -137,7 +137,7 @@ pub(super) fn run(
 fn choose_harness(
     challenge: &Challenge,
     config: &TestConfig,
-    bench: Option<Bench>,
+    bench: Option<Harness>,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<HarnessChoice> {
@@ -152,7 +152,7 @@ fn choose_harness(
     if let Some(problem) = harness.ineffective_options().first() {
         return Err(usage_error(format_args!("{problem}: leave it out")));
     }
-    if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
+    if reporting.shrink && harness.jobs[0].bench != Harness::Simulated {
         return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
     Ok(harness)
@@ -193,7 +193,7 @@ fn shrink_and_print(
     report: &ChallengeReport<'_>,
     index: usize,
     seed: Seed,
-    bench: Option<Bench>,
+    bench: Option<Harness>,
     workbench: &Workbench,
 ) -> Result<()> {
     let job = &report.jobs[index];

@@ -13,7 +13,7 @@ use eddy_harness::tools::stderr::eprint_line;
 
 use super::usage_error;
 use crate::Workbench;
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::session::Session;
 use crate::simulation::shrink_budget;
 use crate::spec::{RUNS_HEADING, TestArgs};
@@ -74,7 +74,7 @@ pub(super) struct TestCommand {
     /// Select the harness; this is not a benchmark [default: `eddy`. With a challenge or --swarm, the default is
     /// `simulated` if possible]
     #[arg(long, value_enum, value_name = "HARNESS", help_heading = RUNS_HEADING)]
-    bench: Option<Bench>,
+    bench: Option<Harness>,
 
     /// The command-line argument that directly follows `test`, such as `3c` in `eddy test 3c`.
     #[arg(skip)]

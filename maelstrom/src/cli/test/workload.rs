@@ -9,7 +9,7 @@ use jiff::ZonedDateTime;
 use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
 use crate::exit::{maelstrom_exit_code, usage_error};
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Harness, RunResult, SuiteResult};
 use crate::run::console::{print, print_fitted};
 use crate::run::shrink;
 use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Task};
@@ -25,13 +25,13 @@ use crate::views::seeds::{Report, format_seed_table};
 /// Maelstrom. `workbench` holds the available workloads and faults.
 pub(super) fn run(
     mut config: TestConfig,
-    bench: Option<Bench>,
+    bench: Option<Harness>,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
     let has_seeds = config.seeds.is_some();
     let implies_simulation = has_seeds && !config.swarm;
-    if implies_simulation || bench == Some(Bench::Simulated) {
+    if implies_simulation || bench == Some(Harness::Simulated) {
         config.simulate = true;
     }
     check_runnable(&config, bench)?;
@@ -48,7 +48,7 @@ pub(super) fn run(
     for problem in choice.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
-    if reporting.shrink && has_seeds && job.bench != Bench::Simulated {
+    if reporting.shrink && has_seeds && job.bench != Harness::Simulated {
         return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
     // Catch signals such as Ctrl-C until this function returns, that is, during all runs and while
@@ -74,15 +74,15 @@ pub(super) fn run(
 }
 
 /// Returns an error if `bench` contradicts the other options, or if the test cannot start.
-fn check_runnable(config: &TestConfig, bench: Option<Bench>) -> Result<()> {
+fn check_runnable(config: &TestConfig, bench: Option<Harness>) -> Result<()> {
     match bench {
-        Some(Bench::Eddy) if config.is_simulated() => {
+        Some(Harness::Eddy) if config.is_simulated() => {
             return Err(usage_error(
                 "--bench eddy runs in real time, but another option asks for simulation. For several runs in real time, \
                  use --test-count",
             ));
         }
-        Some(Bench::Maelstrom) => {
+        Some(Harness::Maelstrom) => {
             return Err(usage_error(
                 "--bench maelstrom needs a challenge, as in `eddy test 3c`",
             ));
@@ -100,7 +100,7 @@ fn check_runnable(config: &TestConfig, bench: Option<Bench>) -> Result<()> {
 /// Chooses the harness for the one task that `config` describes.
 fn choose_harness(
     config: TestConfig,
-    bench: Option<Bench>,
+    bench: Option<Harness>,
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<HarnessChoice> {
@@ -108,7 +108,7 @@ fn choose_harness(
     let benches = match bench {
         Some(bench) => vec![bench],
         None if config.is_simulated() || config.swarm => Vec::new(),
-        None => vec![Bench::Eddy],
+        None => vec![Harness::Eddy],
     };
     let preferences = RunPreferences {
         benches,

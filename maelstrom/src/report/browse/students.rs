@@ -15,7 +15,7 @@ use maud::{Html, html};
 use super::run::ListedRun;
 use crate::check::Verdict;
 use crate::report::page::{badge, percent_encode};
-use crate::results::{Assessment, Bench, RunResult, SuiteResult, SuiteStatus};
+use crate::results::{Assessment, Harness, RunResult, SuiteResult, SuiteStatus};
 use crate::spec::{Conditions, OfficialTest};
 use crate::stored::{StoredAssessment, StoredRun, exported_status};
 use crate::suite::Suite;
@@ -119,7 +119,7 @@ impl<'a> Attempt<'a> {
             .iter()
             .filter_map(|run| Some((*run, run.stored.result.clone()?)))
             .unzip();
-        let result = SuiteResult::new(suite.clone(), Bench::Eddy, results);
+        let result = SuiteResult::new(suite.clone(), Harness::Eddy, results);
         let representative = finished_runs
             .get(result.failing_run_index().unwrap_or(0))
             .unwrap_or(&runs[0]);

@@ -14,7 +14,7 @@ use eddy_harness::tools::text::list;
 use super::contrast::{Change, Contrast, Trend, Uncertainty};
 use super::sides::similar_runs;
 use super::{ADVISED_RUNS, Build, BuildComparison, Selection};
-use crate::results::Bench;
+use crate::results::Harness;
 use crate::session::Stamp;
 use crate::spec::{own_program_name, own_program_name_elsewhere, shell_quote};
 use crate::stored::{Measurement, is_same_run};
@@ -105,7 +105,7 @@ impl BuildComparison {
         };
         let is_behind = |build: &Build| {
             let counts = |run: &&Measurement| {
-                run.bench != Bench::Simulated || ours.run_with_seed(run.record.seed).is_some()
+                run.bench != Harness::Simulated || ours.run_with_seed(run.record.seed).is_some()
             };
             build.runs.iter().filter(counts).count() < ours.runs.len()
         };
@@ -220,7 +220,7 @@ impl BuildComparison {
         // replace others.
         let starts_over = needs_restoring
             || !self.keeps_runs()
-            || build.bench() == Bench::Simulated
+            || build.bench() == Harness::Simulated
             || build.overload().is_some();
         let kept = if starts_over { 0 } else { build.run_count() };
         let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use eddy_harness::run::store::RunRecord;
 
-use crate::results::{Bench, MachineLoad, Metric, NEVER, format_metric_or_dash, low_rate};
+use crate::results::{Harness, MachineLoad, Metric, NEVER, format_metric_or_dash, low_rate};
 use crate::session::{Files, Stamp};
 use crate::spec::{SuiteTag, displayed_options, shell_quote};
 use crate::stored::{Measurement, Status, is_same_run, real_path, store_of, test_options};
@@ -149,7 +149,7 @@ impl Build {
             }
             self.directories.push(path.clone());
         }
-        if run.bench == Bench::Simulated {
+        if run.bench == Harness::Simulated {
             // A replay is the same run again, and would make the spread seem smaller than it is.
             let Entry::Vacant(entry) = self.positions_by_seed.entry(run.record.seed) else {
                 return;
@@ -159,7 +159,7 @@ impl Build {
         self.runs.push(run);
     }
 
-    pub(super) fn bench(&self) -> Bench {
+    pub(super) fn bench(&self) -> Harness {
         self.runs[0].bench
     }
 
@@ -283,7 +283,7 @@ impl Build {
 
     /// Returns the simulated runs with these seeds, if the build has all of them.
     pub(super) fn runs_with_seeds(&self, seeds: &[u64]) -> Option<Vec<&Measurement>> {
-        if self.bench() != Bench::Simulated {
+        if self.bench() != Harness::Simulated {
             return None;
         }
         seeds
@@ -423,7 +423,7 @@ impl Build {
                 let words = vec![suite.short_name(), "--seeds"];
                 (words, with_values(&suite.options))
             }
-            None if self.bench() == Bench::Simulated => {
+            None if self.bench() == Harness::Simulated => {
                 (vec!["--seed", &first_seed, "--test-count"], Vec::new())
             }
             None => (vec!["--test-count"], Vec::new()),
@@ -431,7 +431,7 @@ impl Build {
         let count = count.to_string();
         let bench = match self.bench() {
             // Without a name, `eddy test` never starts Maelstrom.
-            Bench::Maelstrom if self.tags().is_empty() => Bench::Eddy,
+            Harness::Maelstrom if self.tags().is_empty() => Harness::Eddy,
             bench => bench,
         };
         words.extend([&count, "--bench", bench.name()]);

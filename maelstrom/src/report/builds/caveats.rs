@@ -7,7 +7,7 @@ use eddy_harness::tools::text::{counted, list};
 use super::contrast::Contrast;
 use super::wording::format_rate;
 use super::{Build, BuildComparison, Selection};
-use crate::results::{Bench, MISSING_BYTES_NOTE, bytes_per_op};
+use crate::results::{Harness, MISSING_BYTES_NOTE, bytes_per_op};
 use crate::stored::Status;
 
 impl Contrast<'_> {
@@ -117,7 +117,7 @@ impl BuildComparison {
         add_caveat("Not compared:", &|build| {
             let count = build.counted_runs().count() - build.run_count();
             let kind = match build.bench() {
-                Bench::Simulated => "unmatched seed",
+                Harness::Simulated => "unmatched seed",
                 _ => "overloaded run",
             };
             (count > 0).then(|| counted(count, kind))

@@ -22,7 +22,7 @@ use super::ADVISED_RUNS;
 use super::build::Build;
 use super::statistics::{Interval, mean, variance};
 use crate::results::{
-    Bench, Latencies, Latency, MESSAGES_THRESHOLD_SHARE, Metric, late_replies_can_explain,
+    Harness, Latencies, Latency, MESSAGES_THRESHOLD_SHARE, Metric, late_replies_can_explain,
     latency_threshold,
 };
 
@@ -108,7 +108,7 @@ impl<'a> Contrast<'a> {
     }
 
     fn is_simulated(self) -> bool {
-        self.baseline.bench() == Bench::Simulated && self.build.bench() == Bench::Simulated
+        self.baseline.bench() == Harness::Simulated && self.build.bench() == Harness::Simulated
     }
 
     /// Returns whether the builds were simulated with the same seeds, and therefore the same requests and faults.

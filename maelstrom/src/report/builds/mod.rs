@@ -23,7 +23,7 @@ use eddy_harness::run::store::RunRecord;
 use self::build::{Build, conditions_of};
 use self::contrast::Contrast;
 use super::same_workload::{Input, require_one_workload};
-use crate::results::{Bench, Latencies, Metric, SuiteResult, bytes_per_op};
+use crate::results::{Harness, Latencies, Metric, SuiteResult, bytes_per_op};
 use crate::spec::SuiteTag;
 use crate::stored::{Measurement, Subject, finished_runs};
 use crate::suite::Suite;
@@ -305,7 +305,7 @@ fn latencies_of(builds: &[Build]) -> Latencies {
 fn keep_shared_seeds(builds: &mut [Build]) {
     let mut paired: Vec<&mut Build> = builds
         .iter_mut()
-        .filter(|build| build.bench() == Bench::Simulated && build.is_comparable())
+        .filter(|build| build.bench() == Harness::Simulated && build.is_comparable())
         .collect();
     let shared = paired
         .iter()
@@ -325,7 +325,7 @@ fn keep_shared_seeds(builds: &mut [Build]) {
 /// counts if it is older and its program had the same arguments, or if the test has no second build without it.
 fn candidate_builds(
     store: &Path,
-    is_member: impl Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
+    is_member: impl Fn(Harness, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Build> {
     let mut runs = finished_runs(store, &is_member);
     let Some(newest) = runs.first().cloned() else {

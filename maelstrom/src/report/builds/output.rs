@@ -11,7 +11,7 @@ use super::contrast::{Change, Contrast, LARGE_FACTOR, Trend};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
 use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
-use crate::results::{Bench, Metric, NEVER, format_metric_value};
+use crate::results::{Harness, Metric, NEVER, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -184,7 +184,7 @@ impl BuildComparison {
 fn build_to_json(build: &Build) -> Json {
     let runs = build.runs.iter().map(|run| {
         json!({
-            "seed": (run.bench != Bench::Maelstrom).then_some(run.record.seed),
+            "seed": (run.bench != Harness::Maelstrom).then_some(run.record.seed),
             "status": run.status,
             "metrics": run.metrics,
             "directory": run.directory,

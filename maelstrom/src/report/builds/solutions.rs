@@ -4,7 +4,7 @@ use eddy_harness::run::store::RunRecord;
 use eddy_harness::tools::text::list;
 
 use super::{Build, BuildComparison, Selection};
-use crate::results::{Bench, Reference};
+use crate::results::{Harness, Reference};
 use crate::stored::Measurement;
 use crate::suite::{HARDENED_STRATEGY, Suite};
 
@@ -75,7 +75,7 @@ fn solution(name: &str, model: &Build) -> Result<Build, String> {
         Measurement {
             // The results say only that a run has failed.
             reason: None,
-            ..Measurement::new(run, Bench::Simulated, record, model.tags().to_vec())
+            ..Measurement::new(run, Harness::Simulated, record, model.tags().to_vec())
         }
     }));
     let mut build = Build::of_runs(&runs).with_label(format!("our {}", reference.name));

@@ -5,7 +5,7 @@ use eddy_harness::tools::text::{capitalized, counted, list, rounded};
 use super::build::Build;
 use super::contrast::{Change, Contrast, Trend, Uncertainty, is_latency, ratio};
 use super::statistics::mean;
-use crate::results::{Bench, Metric, bytes_per_op, format_metric_value};
+use crate::results::{Harness, Metric, bytes_per_op, format_metric_value};
 use crate::suite::Suite;
 
 /// Request rates are mentioned if they differ by more than this factor, which is the threshold for messages.
@@ -358,7 +358,7 @@ impl Build {
     /// Returns a note if [`Build::worst`] covers other runs than a result with these seeds and this many runs.
     pub(crate) fn note_on_other_runs(&self, seeds: &[u64], run_count: usize) -> Option<String> {
         let runs = counted(self.runs.len(), "run");
-        if self.bench() == Bench::Simulated {
+        if self.bench() == Harness::Simulated {
             let note = "The previous build did not run all of these seeds.";
             self.runs_with_seeds(seeds)
                 .is_none()

@@ -13,8 +13,7 @@ use maud::{Html, html};
 
 use crate::report::page;
 use crate::results::{
-    MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus,
-    section_for,
+    MachineLoad, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult, SuiteStatus, section_for,
 };
 use crate::simulation::Run;
 use crate::spec::{SuiteTag, own_program_name};

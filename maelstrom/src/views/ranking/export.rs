@@ -4,7 +4,9 @@ use eddy_harness::tools::text::rounded;
 use serde_json::{Map, Value as Json, json};
 
 use super::{Entry, Ranking, Row};
-use crate::results::{Bench, Latency, Metric, Spread, SuiteResult, bytes_per_op, never_seen_count};
+use crate::results::{
+    Harness, Latency, Metric, Spread, SuiteResult, bytes_per_op, never_seen_count,
+};
 use crate::suite::HARDENED_STRATEGY;
 use crate::table::Table;
 
@@ -116,7 +118,7 @@ pub(crate) fn to_csv(rankings: &[Ranking]) -> String {
                     Row::Published(_, result) => [
                         result.author().to_owned(),
                         result.url(),
-                        Bench::Maelstrom.name().to_owned(),
+                        Harness::Maelstrom.name().to_owned(),
                         String::new(),
                         String::new(),
                     ],

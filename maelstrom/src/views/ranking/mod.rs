@@ -186,7 +186,7 @@ impl Ranking {
         title(&self.suites, &self.conditions)
     }
 
-    /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
+    /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Harness` identifies a
     /// test harness.
     fn methodology(&self, has_ranges: bool) -> String {
         let (own_entries, our_entries): (Vec<&Entry>, Vec<&Entry>) =

@@ -20,7 +20,7 @@ use super::challenge::build_error;
 use super::warnings::warning_lines;
 use super::{LARGER_STABLE_LATENCY_NOTE, add_assessment_notes, command_on};
 use crate::check::Verdict;
-use crate::results::{Bench, Latencies, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult};
+use crate::results::{Harness, Latencies, Metric, NEVER_NOTE, Reference, RunResult, SuiteResult};
 use crate::spec::{own_program_name, shell_quote};
 use crate::suite::{Bound, GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
 use crate::table::{Table, line_width, wrap_text};
@@ -109,7 +109,7 @@ pub(crate) fn simple_note(results: &[SuiteResult], names_harness: bool) -> Optio
     let name = stored.suite.short_name();
     let mut command = command_on(bench, &format!("suite {name}"));
     // `eddy suite` prefers an installed Maelstrom to a simulation.
-    if names_harness && bench == Bench::Simulated {
+    if names_harness && bench == Harness::Simulated {
         command += " --bench simulated";
     }
     let text = format!(
@@ -125,7 +125,7 @@ pub(crate) fn simple_note(results: &[SuiteResult], names_harness: bool) -> Optio
 
 /// Returns the stored result of the simple solution in one of the suites of `results`, and the
 /// harness that has just run that suite.
-fn simple_result(results: &[SuiteResult]) -> Option<(SuiteResult, Bench)> {
+fn simple_result(results: &[SuiteResult]) -> Option<(SuiteResult, Harness)> {
     // The tests with limits on messages and latency show the difference best.
     let with_limits = results
         .iter()
@@ -595,7 +595,7 @@ mod tests {
     use expect_test::expect;
 
     use super::*;
-    use crate::results::Bench;
+    use crate::results::Harness;
 
     #[test]
     fn suite_row_shows_limits_goals_and_flags() {
@@ -657,7 +657,7 @@ mod tests {
                 .into_iter()
                 .map(|mut suite| {
                     suite.args.extend(args.clone());
-                    SuiteResult::new(suite, Bench::Simulated, Vec::new())
+                    SuiteResult::new(suite, Harness::Simulated, Vec::new())
                 })
                 .collect();
             simple_note(&results, false)
@@ -677,7 +677,7 @@ mod tests {
         let mut aborted = SuiteResult::example_3d(&[]);
         aborted.runs.push(RunResult::crashed("n1 exited"));
         let mut skipped = SuiteResult::example_3d(&[]);
-        skipped.bench = Bench::Maelstrom;
+        skipped.bench = Harness::Maelstrom;
         skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
         assert_eq!(
             summary(&[aborted, skipped]),

@@ -3,7 +3,7 @@
 use eddy_harness::tools::text::{list, rounded};
 
 use super::TuningReport;
-use crate::results::{Bench, Metric, format_metric_value, section_for};
+use crate::results::{Harness, Metric, format_metric_value, section_for};
 use crate::tuning::{Answer, Setting, Status, Trial};
 use crate::views::command_for_program;
 
@@ -202,7 +202,7 @@ impl TuningReport<'_> {
         {
             return None;
         }
-        let subject = if self.job.bench == Bench::Simulated {
+        let subject = if self.job.bench == Harness::Simulated {
             "Timeouts"
         } else {
             "Timeouts and CPU time"

@@ -46,17 +46,17 @@ impl Noise {
 }
 
 /// The noise is far above the thresholds, so that they hide no false change.
-const SCENARIOS: [(Bench, Noise); 8] = [
-    (Bench::Simulated, Noise::new(0.0, 0.0, 0.6)),
-    (Bench::Simulated, Noise::new(0.0, 0.2, 0.0)),
-    (Bench::Simulated, Noise::new(0.2, 0.2, 0.3)),
+const SCENARIOS: [(Harness, Noise); 8] = [
+    (Harness::Simulated, Noise::new(0.0, 0.0, 0.6)),
+    (Harness::Simulated, Noise::new(0.0, 0.2, 0.0)),
+    (Harness::Simulated, Noise::new(0.2, 0.2, 0.3)),
     // Partitions make one seed several times as costly as another, so only the pairs can show a change.
-    (Bench::Simulated, Noise::new(0.8, 0.1, 0.0)),
-    (Bench::Simulated, Noise::new(0.8, 0.2, 0.3)),
-    (Bench::Maelstrom, Noise::new(0.0, 0.2, 0.3)),
+    (Harness::Simulated, Noise::new(0.8, 0.1, 0.0)),
+    (Harness::Simulated, Noise::new(0.8, 0.2, 0.3)),
+    (Harness::Maelstrom, Noise::new(0.0, 0.2, 0.3)),
     // At this noise, chance most often makes a large difference on which two runs agree.
-    (Bench::Maelstrom, Noise::new(0.0, 0.55, 0.0)),
-    (Bench::Maelstrom, Noise::new(0.0, 0.8, 0.6)),
+    (Harness::Maelstrom, Noise::new(0.0, 0.55, 0.0)),
+    (Harness::Maelstrom, Noise::new(0.0, 0.8, 0.6)),
 ];
 
 fn log_normal(deviation: f64, rng: &mut ChaCha8Rng) -> f64 {
@@ -77,7 +77,7 @@ struct Rates {
 }
 
 /// Compares pairs of builds whose five metrics vary independently, which is the worst case for false changes.
-fn measure_rates(bench: Bench, noise: Noise, run_counts: [usize; 2]) -> Rates {
+fn measure_rates(bench: Harness, noise: Noise, run_counts: [usize; 2]) -> Rates {
     const TRUE_DIFFERENCE: f64 = 30.0;
     const TRUE_FACTOR: f64 = 1.3;
     let metrics = [&Metric::MAIN[..], &[bytes_per_op(), Metric::Ok]].concat();
@@ -104,7 +104,7 @@ fn measure_rates(bench: Bench, noise: Noise, run_counts: [usize; 2]) -> Rates {
             has_change |= is_change(trend(&pair, metric).unwrap());
 
             // A change either adds an amount or multiplies. In pairs, the seeds decide what a factor amounts to.
-            let multiplies = bench == Bench::Simulated && pair_index % 2 == 1;
+            let multiplies = bench == Harness::Simulated && pair_index % 2 == 1;
             let mut true_difference = TRUE_DIFFERENCE;
             if multiplies {
                 let baseline = statistics::mean(&pair.baseline().values(metric));
@@ -140,7 +140,7 @@ fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
         for run_counts in RUN_COUNTS
             .into_iter()
             .flat_map(|old| RUN_COUNTS.map(|new| [old, new]))
-            .filter(|[old, new]| old == new || bench != Bench::Simulated)
+            .filter(|[old, new]| old == new || bench != Harness::Simulated)
         {
             let rates = measure_rates(bench, noise, run_counts);
             let covers = rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
@@ -165,7 +165,7 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
     let builds = Vec::from_iter((0..80).map(|version| {
         let run = |seed| {
             let result = simulate(options, [seed, 1000 * version + seed], make_node);
-            measurement(&result, Bench::Simulated, &version.to_string(), seed)
+            measurement(&result, Harness::Simulated, &version.to_string(), seed)
         };
         [1, 2, 3].map(run)
     }));

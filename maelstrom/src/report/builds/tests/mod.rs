@@ -19,7 +19,7 @@ use crate::spec::{RunPlan, TestSpec, own_program_name};
 use crate::stored::{Status, append_to_metrics_log};
 
 /// Returns a run of the build `stamp`, in a broadcast test with 2,000 operations.
-fn measurement(result: &RunResult, bench: Bench, stamp: &str, seed: u64) -> Measurement {
+fn measurement(result: &RunResult, bench: Harness, stamp: &str, seed: u64) -> Measurement {
     let record = RunRecord {
         workload: "broadcast".to_owned(),
         program_stamp: Some(stamp.to_owned()),
@@ -32,7 +32,7 @@ fn measurement(result: &RunResult, bench: Bench, stamp: &str, seed: u64) -> Meas
 }
 
 /// Returns one run for each value of msgs/op, with the seeds 0, 1 and so on.
-fn runs(bench: Bench, stamp: &str, msgs_per_op: &[f64]) -> Vec<Measurement> {
+fn runs(bench: Harness, stamp: &str, msgs_per_op: &[f64]) -> Vec<Measurement> {
     let results = SuiteResult::example_3d(msgs_per_op).runs;
     (0..)
         .zip(&results)
@@ -87,7 +87,7 @@ fn simulate_build<M: IntoNode + 'static>(
         .replace("--time-limit 20", &format!("--time-limit {seconds}"));
     let run = |seed| {
         let result = simulate(&options, [seed, 1000 * version + seed], make_node.clone());
-        measurement(&result, Bench::Simulated, &version.to_string(), seed)
+        measurement(&result, Harness::Simulated, &version.to_string(), seed)
     };
     let reference = Reference::for_suite(&suite)[0].to_result(&suite, usize::MAX);
     reference
@@ -113,7 +113,7 @@ fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
     assert_eq!(main_trends(&builds)[0], Trend::Lower);
     for runs in &mut builds {
         runs.truncate(1);
-        runs[0].bench = Bench::Eddy;
+        runs[0].bench = Harness::Eddy;
     }
     assert_eq!(main_trends(&builds)[0], Trend::Lower);
 }
@@ -155,7 +155,7 @@ fn difference_without_spread_counts_only_above_its_threshold() {
         (Metric::Median, [200.0, 208.0], Trend::Same),
     ] {
         let comparison = compare(&[0, 1].map(|index| {
-            let mut runs = runs(Bench::Simulated, &index.to_string(), &[1.0; 2]);
+            let mut runs = runs(Harness::Simulated, &index.to_string(), &[1.0; 2]);
             for run in &mut runs {
                 run.metrics.insert(metric.name().to_owned(), values[index]);
             }
@@ -167,7 +167,7 @@ fn difference_without_spread_counts_only_above_its_threshold() {
 
 fn trend_of_values(metric: &Metric, values: [&[f64]; 2]) -> Option<Trend> {
     let builds = [0, 1].map(|index| {
-        let mut runs = runs(Bench::Maelstrom, &index.to_string(), values[index]);
+        let mut runs = runs(Harness::Maelstrom, &index.to_string(), values[index]);
         for (run, value) in runs.iter_mut().zip(values[index]) {
             run.metrics.insert(metric.name().to_owned(), *value);
         }
@@ -209,8 +209,8 @@ fn second_run_that_disagrees_reopens_a_large_change() {
 #[test]
 fn certain_change_never_has_a_margin_that_includes_zero() {
     let text = compare(&[
-        runs(Bench::Simulated, "old", &[13.3, 15.4]),
-        runs(Bench::Simulated, "new", &[1.5, 1.7]),
+        runs(Harness::Simulated, "old", &[13.3, 15.4]),
+        runs(Harness::Simulated, "new", &[1.5, 1.7]),
     ])
     .to_text();
     let row = text.lines().find(|line| line.starts_with("msgs/op"));
@@ -220,8 +220,8 @@ fn certain_change_never_has_a_margin_that_includes_zero() {
 #[test]
 fn table_shows_only_the_seeds_that_are_compared() {
     let text = compare(&[
-        runs(Bench::Simulated, "old", &[10.0, 10.0, 28.0]),
-        runs(Bench::Simulated, "new", &[12.0, 12.0]),
+        runs(Harness::Simulated, "old", &[10.0, 10.0, 28.0]),
+        runs(Harness::Simulated, "new", &[12.0, 12.0]),
     ])
     .to_text();
     assert!(text.starts_with("20 % more messages"), "{text}");
@@ -233,10 +233,10 @@ fn table_shows_only_the_seeds_that_are_compared() {
 
 #[test]
 fn lucky_run_of_a_failing_build_is_not_compared() {
-    let mut broken = runs(Bench::Simulated, "old", &[1.23; 3]);
+    let mut broken = runs(Harness::Simulated, "old", &[1.23; 3]);
     broken[1].status = Status::LostValues;
     broken[2].status = Status::Failed;
-    let text = compare(&[broken, runs(Bench::Simulated, "new", &[5.0; 3])]).to_text();
+    let text = compare(&[broken, runs(Harness::Simulated, "new", &[5.0; 3])]).to_text();
     assert!(
         text.starts_with("The previous build failed 2 of 3 runs."),
         "{text}"
@@ -250,13 +250,13 @@ fn lucky_run_of_a_failing_build_is_not_compared() {
 #[test]
 fn aborted_run_keeps_its_own_reason_and_is_not_the_example() {
     let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let mut build = runs(Bench::Maelstrom, "new", &[5.0; 3]);
+    let mut build = runs(Harness::Maelstrom, "new", &[5.0; 3]);
     let aborted = RunResult::crashed("n1 did not answer init");
-    build.push(measurement(&aborted, Bench::Maelstrom, "new", 3));
+    build.push(measurement(&aborted, Harness::Maelstrom, "new", 3));
     for (run, directory) in build[2..].iter_mut().zip(&directories) {
         run.directory = Some(directory.path().to_owned());
     }
-    let comparison = compare(&[runs(Bench::Maelstrom, "old", &[10.0; 3]), build]);
+    let comparison = compare(&[runs(Harness::Maelstrom, "old", &[10.0; 3]), build]);
     let text = comparison.to_text();
     assert!(
         text.starts_with("The latest build aborted in 1 of 4 runs. 50 % fewer"),
@@ -272,8 +272,8 @@ fn aborted_run_keeps_its_own_reason_and_is_not_the_example() {
 #[test]
 fn equal_seeds_are_paired_only_in_simulation() {
     for (bench, expected) in [
-        (Bench::Simulated, Trend::Lower),
-        (Bench::Eddy, Trend::Unsure),
+        (Harness::Simulated, Trend::Lower),
+        (Harness::Eddy, Trend::Unsure),
     ] {
         let comparison = compare(&[
             runs(bench, "old", &[10.0, 20.0, 30.0]),
@@ -297,8 +297,8 @@ fn change_by_a_factor_is_certain_although_the_seeds_differ_more() {
         ([1.0, 4.0, 9.0], [0.4, 30.0, 25.0], Trend::Unsure),
     ] {
         let comparison = compare(&[
-            runs(Bench::Simulated, "old", &before),
-            runs(Bench::Simulated, "new", &after),
+            runs(Harness::Simulated, "old", &before),
+            runs(Harness::Simulated, "new", &after),
         ]);
         let trend = trend(&comparison, &Metric::MsgsPerOp);
         assert_eq!(trend, Some(expected), "{before:?} {after:?}");
@@ -307,8 +307,8 @@ fn change_by_a_factor_is_certain_although_the_seeds_differ_more() {
 
 #[test]
 fn builds_whose_seeds_overlap_are_paired_on_the_shared_ones() {
-    let old = runs(Bench::Simulated, "old", &[500.0, 10.0, 30.0, 90.0]);
-    let new = runs(Bench::Simulated, "new", &[0.0, 9.0, 27.0, 81.0, 700.0]);
+    let old = runs(Harness::Simulated, "old", &[500.0, 10.0, 30.0, 90.0]);
+    let new = runs(Harness::Simulated, "new", &[0.0, 9.0, 27.0, 81.0, 700.0]);
     let comparison = compare(&[old, new[1..].to_vec()]);
     assert_eq!(comparison.to_json()["changes"][0]["paired-seeds"], 3);
     assert!(comparison.answer().starts_with("10 % fewer messages"));
@@ -316,7 +316,7 @@ fn builds_whose_seeds_overlap_are_paired_on_the_shared_ones() {
 
 #[test]
 fn replays_of_one_seed_are_too_few_runs() {
-    let replays = |stamp, value| vec![runs(Bench::Simulated, stamp, &[value]).remove(0); 5];
+    let replays = |stamp, value| vec![runs(Harness::Simulated, stamp, &[value]).remove(0); 5];
     let comparison = compare(&[replays("old", 10.0), replays("new", 7.0)]);
     assert_eq!(trend(&comparison, &Metric::MsgsPerOp), Some(Trend::Unsure));
     let answer = comparison.answer();
@@ -331,7 +331,7 @@ fn replays_of_one_seed_are_too_few_runs() {
 #[test]
 fn seed_with_another_result_splits_off_its_whole_series() {
     let comparison = compare(&[&[10.0; 3][..], &[20.0]].map(|values| {
-        let mut runs = runs(Bench::Simulated, "same", values);
+        let mut runs = runs(Harness::Simulated, "same", values);
         for run in &mut runs {
             run.series = Some(values[0].to_string());
         }
@@ -345,18 +345,18 @@ fn seed_with_another_result_splits_off_its_whole_series() {
 #[test]
 fn baseline_is_the_latest_working_build_on_the_same_harness() {
     let with_status = |status, stamp| {
-        let mut runs = runs(Bench::Eddy, stamp, &[1.0]);
+        let mut runs = runs(Harness::Eddy, stamp, &[1.0]);
         runs[0].status = status;
         runs
     };
     let lossy_run = &SuiteResult::example("3d", &[&[("msgs_per_op", 1.0), ("lost-count", 2.0)]]);
     let comparison = compare(&[
-        runs(Bench::Eddy, "oldest", &[9.0]),
-        runs(Bench::Eddy, "baseline", &[5.0, 6.0]),
+        runs(Harness::Eddy, "oldest", &[9.0]),
+        runs(Harness::Eddy, "baseline", &[5.0, 6.0]),
         with_status(Status::Failed, "broken"),
-        runs(Bench::Simulated, "elsewhere", &[4.0]),
-        runs(Bench::Eddy, "latest", &[3.0]),
-        vec![measurement(&lossy_run.runs[0], Bench::Eddy, "latest", 1)],
+        runs(Harness::Simulated, "elsewhere", &[4.0]),
+        runs(Harness::Eddy, "latest", &[3.0]),
+        vec![measurement(&lossy_run.runs[0], Harness::Eddy, "latest", 1)],
         with_status(Status::Unfinished, "interrupted"),
     ]);
     let values = |build: &Build| build.values(&Metric::MsgsPerOp);
@@ -368,7 +368,7 @@ fn baseline_is_the_latest_working_build_on_the_same_harness() {
 
 /// Returns three equal runs on an overloaded machine.
 fn busy_runs(stamp: &str, rate: usize, msgs_per_op: f64) -> Vec<Measurement> {
-    let mut runs = runs(Bench::Maelstrom, stamp, &[msgs_per_op; 3]);
+    let mut runs = runs(Harness::Maelstrom, stamp, &[msgs_per_op; 3]);
     for run in &mut runs {
         run.operations = 20 * rate;
         run.load = Some(MachineLoad {
@@ -413,7 +413,7 @@ fn overload_leaves_all_but_a_large_change_in_median_latency_open() {
 fn quiet_runs_replace_overloaded_ones() {
     let comparison = compare(&[
         busy_runs("only", 59, 1.78),
-        runs(Bench::Maelstrom, "only", &[1.2; 3]),
+        runs(Harness::Maelstrom, "only", &[1.2; 3]),
     ]);
     assert_eq!(comparison.baseline().values(&Metric::MsgsPerOp), [1.2; 3]);
 }
@@ -434,8 +434,8 @@ fn doubt_comes_first_unless_the_difference_is_large() {
             "200 % more messages, but not for sure, because the runs vary too much",
         ),
     ] {
-        let before = runs(Bench::Maelstrom, "old", &[9.0, 11.0, 13.0]);
-        let answer = compare(&[before, runs(Bench::Maelstrom, "new", &after)]).answer();
+        let before = runs(Harness::Maelstrom, "old", &[9.0, 11.0, 13.0]);
+        let answer = compare(&[before, runs(Harness::Maelstrom, "new", &after)]).answer();
         assert!(answer.starts_with(opening), "{answer}");
     }
 }
@@ -466,7 +466,7 @@ fn unequal_partitions_are_blamed_before_the_machine_and_equal_rates_are_not_ment
 #[test]
 fn summary_labels_its_means_and_prints_both() {
     let builds = [("old", [100.0, 900.0]), ("new", [880.0, 900.0])].map(|(stamp, maxima)| {
-        let mut runs = runs(Bench::Simulated, stamp, &[1.0; 2]);
+        let mut runs = runs(Harness::Simulated, stamp, &[1.0; 2]);
         for (run, max) in runs.iter_mut().zip(maxima) {
             run.metrics.insert(Metric::Max.name().to_owned(), max);
         }
@@ -484,7 +484,7 @@ fn summary_labels_its_means_and_prints_both() {
 fn runs_in_test(name: &str, minute: usize, arguments: &str) -> Vec<Measurement> {
     let suite = Suite::named(name).unwrap().remove(0);
     let mut runs = runs(
-        Bench::Simulated,
+        Harness::Simulated,
         &minute.to_string(),
         &[10.0, 10.0 + minute as f64],
     );
@@ -539,7 +539,7 @@ fn time_of_a_run_that_is_not_stored_finds_its_build() {
     let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
     // The first run of the new build starts in the same second as the last run of the old one.
     for (index, directory) in directories.iter().enumerate() {
-        let mut build = runs(Bench::Simulated, &index.to_string(), &[1.0; 2]);
+        let mut build = runs(Harness::Simulated, &index.to_string(), &[1.0; 2]);
         build[0].directory = Some(directory.path().to_owned());
         for (position, run) in build.iter_mut().enumerate() {
             run.time = format!("{index}{position}");
@@ -626,7 +626,7 @@ fn compare_with_ours(name: &str, test: &str, factors: &[f64]) -> Result<BuildCom
         let mut run = template.clone();
         run.operations = 2000;
         run.record.seed = result.origin.seed.unwrap();
-        run.metrics = measurement(result, Bench::Simulated, "", 0).metrics;
+        run.metrics = measurement(result, Harness::Simulated, "", 0).metrics;
         *run.metrics.get_mut(Metric::MsgsPerOp.name()).unwrap() *= factor;
         run
     }));
@@ -686,7 +686,7 @@ fn answer_on_replies(workload: &str, run_count: usize, builds: [(f64, Option<f64
     let median = latencies.metric_of(latencies.staleness().unwrap(), &Metric::Median);
     let builds = [PREVIOUS, LATEST].into_iter().zip(builds);
     let builds = builds.map(|(label, (staleness, reply))| {
-        let mut runs = runs(Bench::Simulated, label, &vec![1.0; run_count]);
+        let mut runs = runs(Harness::Simulated, label, &vec![1.0; run_count]);
         let values = [
             median.clone().zip(Some(staleness)),
             Some(latencies.slowest_reply()).zip(reply),
@@ -748,7 +748,7 @@ fn single_runs_show_a_doubled_median_only_if_it_is_long() {
         ([200.0, 450.0], Trend::Higher),
     ] {
         let builds = medians.map(|median| {
-            let mut runs = runs(Bench::Maelstrom, &median.to_string(), &[1.0]);
+            let mut runs = runs(Harness::Maelstrom, &median.to_string(), &[1.0]);
             runs[0]
                 .metrics
                 .insert(Metric::Median.name().to_owned(), median);

@@ -17,7 +17,7 @@ use eddy_harness::tools::screen::wrap;
 use eddy_harness::tools::text::counted;
 
 use super::{featured_suite_index, latency_legend, run_count, traffic_command};
-use crate::results::{Bench, Metric, SuiteResult, format_metric_value};
+use crate::results::{Harness, Metric, SuiteResult, format_metric_value};
 use crate::scheduler::Job;
 use crate::spec::own_program_name;
 use crate::suite::Suite;
@@ -76,7 +76,7 @@ impl<'a> Row<'a> {
     fn is_comparable(&self) -> bool {
         let config = &self.job.spec.config;
         let has_fixed_faults = config.faults().len() == usize::from(config.pauses_first_node());
-        self.simple.is_some() && (self.job.bench == Bench::Simulated || has_fixed_faults)
+        self.simple.is_some() && (self.job.bench == Harness::Simulated || has_fixed_faults)
     }
 }
 

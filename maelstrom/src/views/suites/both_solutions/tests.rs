@@ -18,7 +18,7 @@ struct Example {
 }
 
 impl Example {
-    fn new(name: &str, bench: Bench) -> Example {
+    fn new(name: &str, bench: Harness) -> Example {
         let workbench = Workbench::new();
         let suites = Suite::adapt(Suite::named(name).unwrap(), None, None, &[]);
         let mut example = Example {
@@ -29,8 +29,8 @@ impl Example {
             let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
             // A job for Maelstrom would ask the installed one for its faults.
             let planned_bench = match bench {
-                Bench::Simulated => Bench::Simulated,
-                _ => Bench::Eddy,
+                Harness::Simulated => Harness::Simulated,
+                _ => Harness::Eddy,
             };
             let mut job =
                 Job::new(&task, planned_bench, &RunPreferences::default(), &workbench).unwrap();
@@ -41,7 +41,7 @@ impl Example {
                 .iter()
                 .any(|fault| fault != "partition");
             job.bench = match bench {
-                Bench::Maelstrom if needs_eddy => Bench::Simulated,
+                Harness::Maelstrom if needs_eddy => Harness::Simulated,
                 _ => bench,
             };
             example.results.push(passing_result(&job));
@@ -173,10 +173,10 @@ fn result_of_every_challenge_and_suite_fits_on_a_screen() {
         names.extend([suite.bin, suite.name]);
     }
     for name in names {
-        for bench in [Bench::Simulated, Bench::Eddy, Bench::Maelstrom] {
+        for bench in [Harness::Simulated, Harness::Eddy, Harness::Maelstrom] {
             let mut example = Example::new(&name, bench);
             example.store_runs();
-            if bench != Bench::Simulated {
+            if bench != Harness::Simulated {
                 example.overload();
             }
             let text = example.text();
@@ -194,7 +194,7 @@ fn result_of_every_challenge_and_suite_fits_on_a_screen() {
                 .iter()
                 .any(|result| result.latencies() == Latencies::Connected);
             for (phrase, is_expected) in [
-                ("The machine was overloaded", bench != Bench::Simulated),
+                ("The machine was overloaded", bench != Harness::Simulated),
                 ("results.edn can be much larger", has_connected_set),
                 ("Report: ", true),
             ] {
@@ -206,7 +206,7 @@ fn result_of_every_challenge_and_suite_fits_on_a_screen() {
 
 #[test]
 fn fullest_screen_keeps_what_explains_the_table() {
-    let mut example = Example::new("broadcast", Bench::Maelstrom);
+    let mut example = Example::new("broadcast", Harness::Maelstrom);
     example.store_runs();
     example.overload();
     expect![[r#"
@@ -239,12 +239,12 @@ fn fullest_screen_keeps_what_explains_the_table() {
 #[test]
 fn report_is_of_the_run_that_the_conclusion_is_about() {
     for (name, label) in [("broadcast", "broadcast-3d"), ("kafka", "kafka-5c")] {
-        let mut example = Example::new(name, Bench::Simulated);
+        let mut example = Example::new(name, Harness::Simulated);
         example.store_runs();
         let text = example.text();
         assert!(text.contains(&example.report(label)), "{text}");
     }
-    let mut example = Example::new("broadcast", Bench::Simulated);
+    let mut example = Example::new("broadcast", Harness::Simulated);
     example.set_cost("broadcast-3d", 1.3);
     example.set_cost("simple broadcast-3e", 25.0);
     example.store_runs();
@@ -255,7 +255,7 @@ fn report_is_of_the_run_that_the_conclusion_is_about() {
 
 #[test]
 fn result_of_all_challenges_ends_with_what_failed() {
-    let mut example = Example::new("all", Bench::Simulated);
+    let mut example = Example::new("all", Harness::Simulated);
     example.set_cost("simple broadcast-3d", 31.0);
     let text = example.text();
     assert_width(&text);
@@ -268,7 +268,7 @@ fn result_of_all_challenges_ends_with_what_failed() {
 
 #[test]
 fn solutions_are_side_by_side_with_the_limits() {
-    let mut example = Example::new("broadcast", Bench::Simulated);
+    let mut example = Example::new("broadcast", Harness::Simulated);
     example.set_cost("simple broadcast-3d", 1.25);
     example.set_cost("broadcast-3d", 1.0);
     expect![[r#"
@@ -307,7 +307,7 @@ fn solutions_are_side_by_side_with_the_limits() {
 
 #[test]
 fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
-    let mut example = Example::new("broadcast", Bench::Simulated);
+    let mut example = Example::new("broadcast", Harness::Simulated);
     example.set_cost("simple broadcast-3e", 25.0);
     example.set_cost("broadcast-3d", 1.3);
     example.skip("broadcast-pause");
@@ -348,7 +348,7 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
 
 #[test]
 fn goal_that_is_missed_in_real_time_is_left_to_the_details() {
-    let mut example = Example::new("3d", Bench::Maelstrom);
+    let mut example = Example::new("3d", Harness::Maelstrom);
     example.set_cost("simple broadcast-3d", 1.2);
     example.set_cost("broadcast-3d", 1.5);
     expect![[r#"
@@ -370,7 +370,7 @@ fn goal_that_is_missed_in_real_time_is_left_to_the_details() {
 
 #[test]
 fn error_that_aborts_every_suite_is_shown_once() {
-    let mut example = Example::new("broadcast", Bench::Simulated);
+    let mut example = Example::new("broadcast", Harness::Simulated);
     for (job, result) in example.jobs.iter().zip(&mut example.results) {
         result.settings = Some(job.spec.settings.clone());
         result.runs = vec![RunResult::crashed("n0 exited early")];
@@ -391,7 +391,7 @@ fn every_limit_and_both_latencies_are_kept_in_80_columns() {
         ("kafka", "msgs/op, ok-fraction, median ms, connected-max-ms"),
         ("txn-rw-register", "msgs/op, median ms, connected-max-ms"),
     ] {
-        for bench in [Bench::Simulated, Bench::Maelstrom] {
+        for bench in [Harness::Simulated, Harness::Maelstrom] {
             let example = Example::new(name, bench);
             let rows = Row::all(&example.jobs, &example.results);
             let (table, metrics) = table::fit_to_line(&Vec::from_iter(&rows), WIDTH);
@@ -436,7 +436,7 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         Read:      challenges/broadcast/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 3 --bin ./node
     "#]]
-    .assert_eq(&Example::new("broadcast", Bench::Maelstrom).text());
+    .assert_eq(&Example::new("broadcast", Harness::Maelstrom).text());
     expect![[r#"
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
         ok %: the share of requests that succeeded.
@@ -466,12 +466,12 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         Read:      challenges/kafka/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 5 --bin ./node
     "#]]
-    .assert_eq(&Example::new("kafka", Bench::Maelstrom).text());
+    .assert_eq(&Example::new("kafka", Harness::Maelstrom).text());
 }
 
 #[test]
 fn kafka_names_the_share_of_successful_requests_as_its_benefit() {
-    let example = Example::new("kafka", Bench::Simulated);
+    let example = Example::new("kafka", Harness::Simulated);
     let rows = Row::all(&example.jobs, &example.results);
     let text = trade_off::describe(&rows).unwrap().text;
     assert!(
@@ -482,7 +482,7 @@ fn kafka_names_the_share_of_successful_requests_as_its_benefit() {
 
 #[test]
 fn skipped_suite_is_listed_once_and_leaves_the_conclusion() {
-    let mut example = Example::new("broadcast", Bench::Maelstrom);
+    let mut example = Example::new("broadcast", Harness::Maelstrom);
     example.skip("broadcast-pause");
     let text = example.text();
     assert_eq!(
@@ -500,7 +500,7 @@ fn skipped_suite_is_listed_once_and_leaves_the_conclusion() {
 
 #[test]
 fn legend_after_the_details_does_not_advise_them() {
-    let mut example = Example::new("3d", Bench::Simulated);
+    let mut example = Example::new("3d", Harness::Simulated);
     for result in &mut example.results {
         result.runs[0].evidence.timeouts = Some("3 timed out.".to_owned());
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// A test harness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Bench {
+pub(crate) enum Harness {
     /// Eddy in virtual time: fast, and the same results every time (Linux on x86-64 or aarch64)
     Simulated,
     /// Eddy in real time
@@ -15,22 +15,22 @@ pub(crate) enum Bench {
     Maelstrom,
 }
 
-impl Bench {
+impl Harness {
     /// Returns the name that is used in tables, in JSON, and as the argument of `--bench`.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Bench::Simulated => "simulated",
-            Bench::Eddy => "eddy",
-            Bench::Maelstrom => "maelstrom",
+            Harness::Simulated => "simulated",
+            Harness::Eddy => "eddy",
+            Harness::Maelstrom => "maelstrom",
         }
     }
 
     /// Returns a phrase that says where a test ran, such as `in simulation`.
     pub(crate) fn phrase(self) -> &'static str {
         match self {
-            Bench::Simulated => "in simulation",
-            Bench::Eddy => "in real time",
-            Bench::Maelstrom => "on Maelstrom",
+            Harness::Simulated => "in simulation",
+            Harness::Eddy => "in real time",
+            Harness::Maelstrom => "on Maelstrom",
         }
     }
 }
