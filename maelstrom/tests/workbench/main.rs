@@ -11,6 +11,7 @@ mod connected;
 mod console;
 mod crashes;
 mod documented_commands;
+mod endings;
 mod executable;
 mod failures;
 mod interruption;

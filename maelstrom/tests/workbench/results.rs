@@ -151,6 +151,24 @@ fn run_without_requests_is_inconclusive() {
 
 #[test]
 #[ignore = "needs Python and ptrace"]
+fn loss_with_partitions_comes_before_a_missed_limit() {
+    let Some(dir) = directory() else { return };
+    let output = run_eddy(&dir, "test 3d --seeds 1 --bin node -- star 1000 once", 1);
+    let (_, result) = output.split_once("NOT SOLVED (").unwrap();
+    let headline = result.lines().nth(1).unwrap();
+    assert!(
+        headline.starts_with("The test's further run with --nemesis partition failed"),
+        "{output}"
+    );
+    assert_has(result, &["It also missed a limit: median"]);
+    assert_has(
+        &read(&dir, "store/latest/index.html"),
+        &["the run with partitions"],
+    );
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
 fn challenge_3d_needs_retries_but_they_may_be_slow() {
     let Some(dir) = directory() else { return };
     let test = |mode| format!("test 3d --seeds 1 --bin node -- star 100 {mode}");

@@ -32,8 +32,7 @@ fn create_run(
     assert_eq!(write_errors, [""; 0]);
     if has_results {
         let results = check::check(&history, &GSet, &settings, None);
-        let write_errors = directory.write_results(&results, &results.to_json());
-        assert_eq!(write_errors, [""; 0]);
+        std::fs::write(directory.file("results.edn"), results.to_string()).unwrap();
     }
     directory
 }
