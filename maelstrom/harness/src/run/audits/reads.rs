@@ -132,7 +132,7 @@ impl<'a> ReadCheck<'a> {
                 && last_reported.replace(entry.index) != Some(entry.index)
             {
                 self.count(WarningKind::UnwrittenValue, || {
-                    unwritten_element_warning(run, entry, effect.key, element)
+                    unwritten_element_warning(run, entry, effect, element)
                 });
             }
         }
@@ -299,22 +299,30 @@ fn failure_of<'a>(run: &CompletedRun<'a>, invocation: &Operation) -> Option<&'a 
         .filter(|completion| completion.kind == Kind::Fail)
 }
 
-/// Says why no write explains that `read` returned `element` of the set or log `key`.
+/// Says why no write explains that `effect`, a part of `read`, returned `element` of a set or a log.
 fn unwritten_element_warning(
     run: &CompletedRun<'_>,
     read: &Operation,
-    key: &Value,
+    effect: Effect<'_>,
     element: &Value,
 ) -> Warning {
-    let adds_element = |effect: &Effect<'_>| {
-        effect.is_write() && effect.key == key && normalize(effect.value) == normalize(element)
-    };
-    let failure = run
+    let key = effect.key;
+    let writes: Vec<(&Operation, Effect<'_>)> = run
         .history
         .clients()
         .take_while(|entry| entry.index < read.index)
-        .filter(|entry| run.workload.effects(entry).iter().any(adds_element))
-        .find_map(|entry| failure_of(run, entry));
+        .flat_map(|entry| std::iter::repeat(entry).zip(run.workload.effects(entry)))
+        .filter(|(_, write)| write.is_write() && write.key == key)
+        .collect();
+    let failure = writes
+        .iter()
+        .filter(|(_, write)| normalize(write.value) == normalize(element))
+        .find_map(|(entry, _)| failure_of(run, entry));
+    let is_reversed_write = effect.offset.zip(element.as_int()).is_some_and(|pair| {
+        writes
+            .iter()
+            .any(|(_, write)| write.value.as_int().zip(write.offset) == Some(pair))
+    });
     let place = if key == Effect::NO_KEY {
         String::new()
     } else {
@@ -325,6 +333,9 @@ fn unwritten_element_warning(
             "although its write, {}, failed with a definite error",
             run.cite(failure)
         ),
+        None if is_reversed_write => {
+            "which no client had added. The poll may list [message, offset] instead of [offset, message]".to_owned()
+        }
         None => "which no client had added".to_owned(),
     };
     let text = format!(

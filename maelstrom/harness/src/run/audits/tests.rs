@@ -628,6 +628,19 @@ fn poll_returns_only_messages_that_were_sent_to_their_key() {
 }
 
 #[test]
+fn poll_with_a_reversed_pair_gets_a_hint() {
+    let has_hint = |pair: &str| {
+        let text = format!(
+            "0 invoke send [[:send \"a\" 7]]\n0 ok send [[:send \"a\" [3 7]]]\n\
+             1 invoke poll [[:poll]]\n1 ok poll [[:poll {{\"a\" [{pair}]}}]]"
+        );
+        let warnings = read_warnings(&Kafka, &text).concat();
+        warnings.contains("instead of [offset, message]")
+    };
+    assert_eq!(["[7 3]", "[7 4]"].map(has_hint), [true, false]);
+}
+
+#[test]
 fn poll_with_several_unwritten_messages_counts_once() {
     let history = history("1 invoke poll [[:poll]]\n1 ok poll [[:poll {\"a\" [[0 7] [1 8]]}]]");
     assert_eq!(audit_history(&Kafka, &history, &settings(2))[0].count, 1);
