@@ -75,10 +75,10 @@ pub(crate) fn suite_exit_code(results: &[SuiteResult]) -> u8 {
 /// Returns the exit code of `eddy test -w WORKLOAD`, which imitates Maelstrom.
 ///
 /// The code is normally Maelstrom's exit code for the [reported verdict](reported_verdict). If a run was cut short and no
-/// complete run was invalid, the code is [`EXIT_CRASH`] instead.
+/// run with a verdict was invalid, the code is [`EXIT_CRASH`] instead.
 pub(crate) fn maelstrom_exit_code(runs: &[RunResult], is_interrupted: bool) -> u8 {
     let is_invalid =
-        |run: &RunResult| !run.is_cut_short() && run.reported_verdict() == Verdict::Invalid;
+        |run: &RunResult| run.verdict().is_some() && run.reported_verdict() == Verdict::Invalid;
     let is_aborted = is_interrupted || runs.iter().any(RunResult::is_cut_short);
     if is_aborted && !runs.iter().any(is_invalid) {
         EXIT_CRASH

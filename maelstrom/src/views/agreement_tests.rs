@@ -234,7 +234,8 @@ fn all_renderings_of_a_run_agree() {
 fn assert_workload_form_agrees(run: &RunResult, context: &str) {
     let code = maelstrom_exit_code(std::slice::from_ref(run), false);
     if run.is_cut_short() {
-        return assert_eq!(code, EXIT_CRASH, "{context}");
+        let has_proof = run.verdict().is_some() && run.reported_verdict() == Verdict::Invalid;
+        return assert_eq!(code, if has_proof { 1 } else { EXIT_CRASH }, "{context}");
     }
     assert_eq!(
         code == 0,

@@ -7,7 +7,7 @@ use eddy_harness::tools::skip::skipped;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, run_eddy, run_eddy_json, write_python_program};
+use crate::comparing::{can_simulate, eddy_command, run_eddy, run_eddy_json, write_python_program};
 
 /// A node for unique-ids that sends its first reply twice. With the argument `exit`, its third ID repeats the second, and
 /// it then exits. With `write`, it writes a megabyte to its data directory.
@@ -47,7 +47,10 @@ fn aborted_run_keeps_its_warning_and_its_anomaly() {
         ("test -w unique-ids --simulate", 255),
         ("test -w unique-ids", 255),
     ] {
-        let output = run_eddy(&dir, &format!("{command} {OPTIONS} -- exit"), exit_code);
+        let arguments = format!("{command} {OPTIONS} -- exit");
+        let ended = eddy_command(&dir, &arguments).output().unwrap();
+        let output = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
+        assert_eq!(ended.status.code(), Some(exit_code), "{output}");
         let words = Vec::from_iter(output.split_whitespace()).join(" ");
         for finding in [
             "no more IDs",

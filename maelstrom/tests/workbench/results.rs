@@ -160,7 +160,7 @@ fn loss_with_partitions_comes_before_a_missed_limit() {
         headline.starts_with("The test's further run with --nemesis partition failed"),
         "{output}"
     );
-    assert_has(result, &["It also missed a limit: median"]);
+    assert_has(result, &["It also missed a limit: the median latency"]);
     assert_has(
         &read(&dir, "store/latest/index.html"),
         &["the run with partitions"],

@@ -62,15 +62,11 @@ pub(super) fn run(
         }
     }
     // Runs that are shown end with the first one that does not pass, whose last line the exit code must match.
-    let first_counted = if has_seeds {
-        0
-    } else {
-        result.runs.len().saturating_sub(1)
-    };
-    Ok(maelstrom_exit_code(
-        &result.runs[first_counted..],
-        result.is_interrupted,
-    ))
+    Ok(match result.runs.last().filter(|_| !has_seeds) {
+        Some(last) if last.is_cut_short() => EXIT_CRASH,
+        Some(last) => maelstrom_exit_code(slice::from_ref(last), result.is_interrupted),
+        None => maelstrom_exit_code(&result.runs, result.is_interrupted),
+    })
 }
 
 /// Returns an error if `bench` contradicts the other options, or if the test cannot start.

@@ -144,7 +144,7 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
     let warnings = internal::write_pages(Path::new("/nonexistent/directory"), &mut run, &[]);
     let results = run.results();
     // There is one warning for each file that could not be written.
-    assert_eq!(warnings.len(), 6, "{warnings:?}");
+    assert_eq!(warnings.len(), 8, "{warnings:?}");
     for name in ["timeline.html", "latency-raw.svg"] {
         let mentions_file = |warning: &String| warning.contains(name);
         assert!(warnings.iter().any(mentions_file), "{warnings:?}");

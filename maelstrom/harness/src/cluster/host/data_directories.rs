@@ -44,7 +44,7 @@ impl DataDirectories {
             };
             (lacks_files || (lacks_space && disk.f_blocks > 0 && is_used())).then(|| {
                 format!(
-                    "the disk is full on which the nodes keep their files, in {}. Free some space there, and test again",
+                    "the disk of the nodes' directory {} is full. Free some space on it, and test again",
                     path.display()
                 )
             })
