@@ -438,6 +438,27 @@ fn writes_must_become_readable_on_all_nodes() {
     assert_eq!([warnings_for(0, "7"), warnings_for(1, "7")], ["", ""]);
 }
 
+#[test]
+fn read_of_a_newer_value_is_no_example_of_a_missed_write() {
+    let warning_after = |writes: [(usize, i64); 2]| {
+        let writes = writes.map(|(client, value)| {
+            format!("{client} invoke txn [[:w 1 {value}]]\n{client} ok txn [[:w 1 {value}]]\n")
+        });
+        let reads = "1 invoke txn [[:r 1 nil]]\n1 ok txn [[:r 1 8]]\n".repeat(20);
+        let text = writes.concat() + &reads;
+        omissions(&Audits::of(GSet, 2), &text, ms(200), secs(9)).concat()
+    };
+    let suspicion = "unreadable-writes: no read on n1 ever saw a write from another node";
+    assert_eq!(warning_after([(0, 7), (1, 8)]), suspicion);
+    let with_example = warning_after([(1, 8), (0, 7)]);
+    assert!(
+        with_example.starts_with(&format!(
+            "{suspicion}: n0 acknowledged the write of value 7"
+        )),
+        "{with_example}"
+    );
+}
+
 /// `n0` acknowledges a write. The history continues without faults for `fault_free_entries` entries, which are 200 ms
 /// apart. Then a partition drops all messages to `n1` from the nodes in `blocked`. The reads on `n1` never see the
 /// write.

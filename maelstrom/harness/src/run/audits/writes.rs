@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use crate::cluster::trace::FaultInterval;
 use crate::edn::Value;
-use crate::history::{Kind, Process};
+use crate::history::{Kind, Operation, Process};
 use crate::run::observer::Observer;
 use crate::run::warning::{Subject, Warning, WarningKind, format_seconds};
 use crate::run::workload::{Audit, CompletedRun, DataModel, Effect};
@@ -35,75 +35,90 @@ const REPLICATION_TIME: Duration = Duration::from_secs(2);
 /// a single empty read is reported.
 const CONVERGENCE_TIME: Duration = Duration::from_secs(10);
 
-/// An acknowledged write.
+/// A write, with the entry that acknowledged its transaction.
 #[derive(Clone, Copy)]
 struct Write<'a> {
     node: &'a str,
     value: &'a Value,
-    acknowledged_at: Duration,
+    completion: &'a Operation,
 }
 
-/// The number of reads that missed a write, and a description of the first such read.
+/// A read of one key in a successful transaction.
+#[derive(Clone, Copy)]
+struct Read<'a> {
+    node: &'a str,
+    key: &'a Value,
+    invocation: &'a Operation,
+}
+
+/// The number of reads that did not return a write.
 #[derive(Default)]
-struct MissedReads {
+struct MissedReads<'a> {
     count: u64,
-    first_example: String,
+    /// The first of them that a correct node would not have answered in the same way.
+    example: Option<(Write<'a>, Read<'a>)>,
 }
 
-impl MissedReads {
-    fn add(&mut self, key: &Value, write: Write<'_>, reader: &str, read_at: Duration) {
-        if self.count == 0 {
-            self.first_example = format!(
-                "{} acknowledged the write of value {} to key {} at {}, and a read on {reader} at {} did not see it",
-                write.node,
-                write.value.to_prose(),
-                key.to_prose(),
-                format_seconds(write.acknowledged_at),
-                format_seconds(read_at)
-            );
+impl<'a> MissedReads<'a> {
+    /// Counts a read. It is no example if it returned a value that may have replaced the write.
+    fn add(&mut self, write: Write<'a>, read: Read<'a>, may_be_replaced: bool) {
+        if !may_be_replaced {
+            self.example.get_or_insert((write, read));
         }
         self.count += 1;
+    }
+
+    /// Returns the warning about the node `name`, which states `problem` and gives the example.
+    fn warning(&self, name: &str, problem: String) -> Warning {
+        let warning =
+            |text| Warning::of_node(WarningKind::UnreadableWrites, name, self.count, text);
+        let Some((write, read)) = self.example else {
+            return warning(problem);
+        };
+        let text = format!(
+            "{problem}: {} acknowledged the write of value {} to key {} at {}, and a read on {name} at {} did not see it",
+            write.node,
+            write.value.to_prose(),
+            read.key.to_prose(),
+            format_seconds(write.completion.time),
+            format_seconds(read.invocation.time)
+        );
+        let subject = Subject::of_operations([write.completion, read.invocation]);
+        warning(text).about(subject.with_key(read.key))
     }
 }
 
 /// A summary of the reads on one node.
 #[derive(Default)]
-struct ReadSummary {
+struct ReadSummary<'a> {
     /// Whether any read returned a value that another transaction had written.
     saw_any_write: bool,
     /// Whether any read returned a value that had been written on another node.
     saw_remote_write: bool,
     /// All reads of keys that had been written on this node, whatever the reads returned. This field is used only if
     /// `saw_any_write` stays false. In that case, every one of these reads missed a write.
-    possible_local_misses: MissedReads,
+    possible_local_misses: MissedReads<'a>,
     /// All reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. This field is used
     /// only if `saw_remote_write` stays false.
-    possible_remote_misses: MissedReads,
+    possible_remote_misses: MissedReads<'a>,
     /// Reads that returned nothing at least `CONVERGENCE_TIME` after a write to the key.
-    overdue_misses: MissedReads,
+    overdue_misses: MissedReads<'a>,
 }
 
-impl ReadSummary {
+impl ReadSummary<'_> {
     /// Returns a warning about the first of the three cases that applies to the node `name`.
     fn finding(&self, name: &str) -> Option<Warning> {
-        let warning = |misses: &MissedReads, problem: String| Warning {
-            kind: WarningKind::UnreadableWrites,
-            node: Some(name.to_owned()),
-            count: misses.count,
-            first: format!("{problem}: {}", misses.first_example),
-            subject: Subject::default(),
-        };
         if !self.saw_any_write && self.possible_local_misses.count >= MIN_MISSED_READS {
             let problem = format!("no read on {name} ever saw a write of another transaction");
-            return Some(warning(&self.possible_local_misses, problem));
+            return Some(self.possible_local_misses.warning(name, problem));
         }
         if !self.saw_remote_write && self.possible_remote_misses.count >= MIN_MISSED_READS {
             let problem = format!("no read on {name} ever saw a write from another node");
-            return Some(warning(&self.possible_remote_misses, problem));
+            return Some(self.possible_remote_misses.warning(name, problem));
         }
         if self.overdue_misses.count > 0 {
             let problem = format!("a key was still empty on {name} long after a write");
-            return Some(warning(&self.overdue_misses, problem));
+            return Some(self.overdue_misses.warning(name, problem));
         }
         None
     }
@@ -114,8 +129,8 @@ struct EarlierWrites<'r, 'a> {
     run: &'r CompletedRun<'a>,
     model: DataModel,
     fault_free: Vec<Range<Duration>>,
-    /// The node to which the client sent each write, by key and value.
-    origins: BTreeMap<(&'a Value, &'a Value), &'a str>,
+    /// The invocation of each write's transaction, by key and value.
+    writers: BTreeMap<(&'a Value, &'a Value), &'a Operation>,
     /// For each key, the first write that each node acknowledged.
     first_by_key: BTreeMap<&'a Value, Vec<Write<'a>>>,
 }
@@ -128,22 +143,18 @@ impl<'a> EarlierWrites<'_, 'a> {
         }
     }
 
-    /// Compares a read on `node` with these writes, and adds the result to the node's summary.
-    fn check_read(
-        &self,
-        read: Effect<'a>,
-        node: &str,
-        read_at: Duration,
-        summary: &mut ReadSummary,
-    ) {
-        let values = self.model.values_in(read.value);
-        let is_remote = |value| {
-            self.origins
-                .get(&(read.key, value))
-                .is_some_and(|origin| *origin != node)
+    /// Compares the `result` of a read with these writes, and updates the summary of its node.
+    fn check_read(&self, read: Read<'a>, result: &'a Value, summary: &mut ReadSummary<'a>) {
+        let history = self.run.history;
+        let values = self.model.values_in(result);
+        let writers = || {
+            values
+                .iter()
+                .filter_map(|value| self.writers.get(&(read.key, value)))
         };
         summary.saw_any_write |= !values.is_empty();
-        summary.saw_remote_write = summary.saw_remote_write || values.iter().any(is_remote);
+        summary.saw_remote_write = summary.saw_remote_write
+            || writers().any(|writer| self.run.node_of(writer) != Some(read.node));
 
         let Some(writes) = self.first_by_key.get(read.key) else {
             return;
@@ -153,26 +164,32 @@ impl<'a> EarlierWrites<'_, 'a> {
                 had_time_to_propagate(
                     self.run,
                     &self.fault_free,
-                    write.acknowledged_at,
-                    read_at,
+                    write.completion.time,
+                    read.invocation.time,
                     min_age,
                 )
             })
         };
-        if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == node) {
-            summary
-                .possible_local_misses
-                .add(read.key, write, node, read_at);
+        if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == read.node) {
+            summary.possible_local_misses.add(write, read, false);
         }
-        if let Some(write) = older_than(REPLICATION_TIME).find(|write| write.node != node) {
+        if let Some(write) = older_than(REPLICATION_TIME).find(|write| write.node != read.node) {
+            let start = history
+                .invocation(write.completion)
+                .unwrap_or(write.completion);
+            let may_be_replaced = self.model == DataModel::TxnRegisters
+                && writers().any(|writer| {
+                    let completion = history.completion(writer);
+                    completion.is_none_or(|end| end.kind == Kind::Info || end.index > start.index)
+                });
             summary
                 .possible_remote_misses
-                .add(read.key, write, node, read_at);
+                .add(write, read, may_be_replaced);
         }
         if values.is_empty()
             && let Some(write) = older_than(CONVERGENCE_TIME).next()
         {
-            summary.overdue_misses.add(read.key, write, node, read_at);
+            summary.overdue_misses.add(write, read, false);
         }
     }
 }
@@ -199,13 +216,16 @@ fn unreadable_writes(run: &CompletedRun<'_>, model: DataModel) -> Vec<Warning> {
         .collect()
 }
 
-fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a str, ReadSummary> {
-    let mut summaries: BTreeMap<&str, ReadSummary> = BTreeMap::new();
+fn summarize_reads<'a>(
+    run: &CompletedRun<'a>,
+    model: DataModel,
+) -> BTreeMap<&'a str, ReadSummary<'a>> {
+    let mut summaries: BTreeMap<&str, ReadSummary<'_>> = BTreeMap::new();
     let mut earlier = EarlierWrites {
         run,
         model,
         fault_free: fault_free_intervals(run),
-        origins: BTreeMap::new(),
+        writers: BTreeMap::new(),
         first_by_key: BTreeMap::new(),
     };
     for transaction in run.history.clients() {
@@ -220,8 +240,8 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a
         let Some(invocation) = run.history.invocation(transaction) else {
             // This entry is itself an invocation.
             earlier
-                .origins
-                .extend(writes.map(|effect| ((effect.key, effect.value), node)));
+                .writers
+                .extend(writes.map(|effect| ((effect.key, effect.value), transaction)));
             continue;
         };
         if transaction.kind != Kind::Ok {
@@ -229,17 +249,25 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a
         }
         let summary = summaries.entry(node).or_default();
         let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
-        for read in effects.iter().copied().filter(Effect::is_read) {
+        for Effect { key, value, .. } in effects.iter().copied().filter(Effect::is_read) {
             // Skip keys that this transaction writes, because its own write may hide the writes of other transactions.
-            if !written_keys.contains(read.key) {
-                earlier.check_read(read, node, invocation.time, summary);
+            if !written_keys.contains(key) {
+                earlier.check_read(
+                    Read {
+                        node,
+                        key,
+                        invocation,
+                    },
+                    value,
+                    summary,
+                );
             }
         }
         for effect in writes {
             let write = Write {
                 node,
                 value: effect.value,
-                acknowledged_at: transaction.time,
+                completion: transaction,
             };
             earlier.record_acknowledgment(effect.key, write);
         }
