@@ -216,6 +216,37 @@ fn node_exit_is_reported_with_the_last_message_that_the_node_received() {
 }
 
 #[test]
+fn exit_is_blamed_on_a_line_of_64_kib() {
+    let report_after = |padding_bytes: usize| {
+        let outcome = run_scripted(
+            Arc::new(Echo),
+            2,
+            RecentOutput::default(),
+            |node, message| {
+                if is_init(message) {
+                    vec![reply_to(message, json!({})).to_string()]
+                } else if message["src"] == "n0" {
+                    vec!["EXIT Node n1 exited.".to_owned()]
+                } else if node == 0 {
+                    let body = json!({ "type": "gossip", "padding": "x".repeat(padding_bytes) });
+                    vec![json!({ "src": "n0", "dest": "n1", "body": body }).to_string()]
+                } else {
+                    Vec::new()
+                }
+            },
+        );
+        outcome.failure.expect("the run aborts").to_string()
+    };
+    let report = report_after(65_536);
+    let headline = report.lines().next().unwrap();
+    assert!(
+        headline.contains("bytes from n0. Maelstrom's Go library"),
+        "{report}"
+    );
+    assert!(report_after(65_000).starts_with("Node n1 exited.\n"));
+}
+
+#[test]
 fn duplicate_and_stray_replies_are_counted() {
     let outcome = run_echo(|request_number, message, correct_reply| {
         let stray_reply = reply_to(message, json!({ "in_reply_to": null }));

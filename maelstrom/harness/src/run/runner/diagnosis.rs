@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow, bail};
 
 use super::calls::{Call, CallOutcome};
+use super::long_line::LongLine;
 use crate::cluster::host::{BuildTool, Hang, Host, RecentOutput};
 use crate::cluster::net::{EndpointId, Message, Net};
 use crate::run::check::Breach;
@@ -28,6 +29,7 @@ pub(super) struct Symptoms {
     last_delivered: Option<Message>,
     /// The first message that was delivered after the node's latest output, and the number of such messages.
     since_output: Option<(Message, usize)>,
+    pub long_line: Option<LongLine>,
 }
 
 impl Symptoms {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::Runner;
+use super::long_line::{LONG_LINE_BYTES, LongLine};
 use super::quote::{PROBLEM_CHARS_MAX, quote};
 use crate::cluster::host::BuildTool;
 use crate::cluster::net::{
@@ -117,8 +118,17 @@ impl Runner<'_> {
             Ok(())
         };
         write().expect("writing to memory cannot fail");
+        let symptoms = &mut self.nodes.states[node].symptoms;
+        if line.len() >= LONG_LINE_BYTES {
+            symptoms.long_line.get_or_insert_with(|| LongLine {
+                bytes: line.len(),
+                sender: self.net.name(message.writer).to_string(),
+                at: self.host.now(),
+                stderr: self.host.recent_output(node).stderr,
+            });
+        }
         self.host.deliver(node, line);
-        self.nodes.states[node].symptoms.record_delivery(message);
+        symptoms.record_delivery(message);
     }
 
     /// Parses a line from a node's stdout. If the line is a valid message, sends the message.

@@ -15,6 +15,7 @@
 mod calls;
 mod diagnosis;
 mod error_replies;
+pub(crate) mod long_line;
 mod messages;
 mod nodes;
 mod quote;

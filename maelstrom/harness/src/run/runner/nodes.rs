@@ -199,18 +199,33 @@ impl Runner<'_> {
         // Record the exit as a kill. Like any fault, it has two history entries: a request and a result.
         self.record_nemesis_entry("kill", Value::keyword("by-itself"));
         self.record_nemesis_entry("kill", value);
+        let report = self.with_cause_of_exit(node, report);
         self.warnings
-            .add(WarningKind::NodeExited, Some(node), report);
-        self.show_warning(report);
+            .add(WarningKind::NodeExited, Some(node), &report);
+        self.show_warning(&report);
         Ok(())
     }
 
     /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
     pub(crate) fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
+        let report = self.with_cause_of_exit(node, report);
         let error = anyhow!("{report}\n{}", self.describe_input(node));
         match self.calls.init_client(node) {
             Some(_) => self.suspect(node).start_error(error),
             None => error,
+        }
+    }
+
+    /// Begins the `report` of an exit with its cause, if the node's input shows one.
+    fn with_cause_of_exit(&self, node: usize, report: &str) -> String {
+        let long_line = self.nodes.states[node].symptoms.long_line.as_ref();
+        let cause = long_line.and_then(|line| {
+            let stderr = self.host.recent_output(node).stderr;
+            line.blame(&self.settings.nodes[node], self.host.now(), &stderr)
+        });
+        match cause {
+            Some(cause) => format!("{cause}\n{report}"),
+            None => report.to_owned(),
         }
     }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::edn::Value;
 use crate::run::check::Verdict;
+use crate::run::runner::long_line::{LIMIT_OF_GO_LIBRARY, SCANNER_ERROR};
 use crate::run::warning::Warning;
 use crate::tools::text::cut_off;
 
@@ -171,7 +172,9 @@ impl<'a> NodeCrash<'a> {
             "Node {} crashed with exit status {}.",
             self.node, self.status
         );
-        if let Some(cause) = crash_cause_from_log(log.unwrap_or(self.stderr)) {
+        if self.stderr.contains(SCANNER_ERROR) {
+            text += &format!(" It logged `{SCANNER_ERROR}`. {LIMIT_OF_GO_LIBRARY}");
+        } else if let Some(cause) = crash_cause_from_log(log.unwrap_or(self.stderr)) {
             text += &format!(" {cause}");
         }
         if self.stderr.is_empty() {
