@@ -11,7 +11,11 @@ use super::{items, search};
 /// Decides whether a fact is true, given the words that the pattern's wildcards matched.
 type Rule = fn(&Record, &[&str]) -> bool;
 
-const RULES: [(&str, Rule); 5] = [
+const RULES: [(&str, Rule); 6] = [
+    (
+        "The integers above 2^53 in the field % of the nodes' % messages are rounded to 64-bit floats, such as %",
+        are_rounded,
+    ),
     (
         "* never answered % % % from other nodes. % received the first from % at * s: ",
         were_never_answered,
@@ -48,6 +52,23 @@ pub(crate) fn objections(record: &Record) -> Vec<String> {
         .filter(|fact| !is_supported(fact))
         .map(|fact| format!("false: {fact}"))
         .collect()
+}
+
+/// The example must be in that field, and no large integer there may change on its way through a float.
+fn are_rounded(record: &Record, words: &[&str]) -> bool {
+    let &[field, kind, example] = words else {
+        return false;
+    };
+    let messages = record.messages.values().filter(|message| message.is(kind));
+    let text = String::from_iter(messages.map(|message| format!("{} ", message.body[field])));
+    let mut integers = text
+        .split([' ', ',', ':', '[', ']', '{', '}'])
+        .filter(|word| {
+            word.parse::<i128>()
+                .is_ok_and(|integer| integer.abs() > 1 << 53)
+        });
+    integers.clone().any(|digits| digits == example)
+        && integers.all(|digits| digits.parse::<f64>().unwrap().to_string() == digits)
 }
 
 fn were_never_answered(record: &Record, words: &[&str]) -> bool {

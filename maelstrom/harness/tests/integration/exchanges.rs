@@ -70,7 +70,7 @@ fn run(cluster: Simulation) -> Run {
 }
 
 /// Asserts that the exchange is true and short, and has lines with these parts in this order.
-fn assert_shows(run: &Run, parts: &[&str]) {
+pub(crate) fn assert_shows(run: &Run, parts: &[&str]) {
     assert_truthful(run);
     let lines = run.explained_results().exchange().lines();
     let events = lines.iter().filter(|line| !line.ends_with(" more"));

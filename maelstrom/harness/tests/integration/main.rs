@@ -1,6 +1,7 @@
 //! Integration tests of the harness, through its public API.
 
 mod adversary;
+mod changes;
 mod crashes;
 mod dirty_writes;
 mod endings;

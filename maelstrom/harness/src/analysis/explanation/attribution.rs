@@ -192,6 +192,7 @@ impl Attribution<'_> {
         let claim = self.claim.as_deref().unwrap_or(claim);
         let mut diagnosis = self.draft.finish(anomaly, claim, self.clause);
         diagnosis.cause_name = self.cause.map(Cause::name);
+        diagnosis.is_partial = self.is_partial;
         diagnosis.evidence = self.evidence;
         diagnosis
     }

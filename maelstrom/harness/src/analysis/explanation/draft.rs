@@ -474,6 +474,7 @@ impl<'a> Draft<'a> {
             claim,
             cause,
             cause_name: None,
+            is_partial: false,
             evidence: None,
             events,
             picture,

@@ -51,6 +51,7 @@ mod quote;
 mod records;
 mod replayer;
 mod results;
+mod rounding;
 mod spread;
 mod stall;
 mod states;

@@ -157,10 +157,7 @@ impl Results {
         whole: &WholeRun<'_>,
         warnings: &[Warning],
     ) -> Option<Explanation> {
-        let has_final_cause = self
-            .diagnosis_with_cause()
-            .is_some_and(|story| !has_cause_among(story, &Cause::OF_UNSENT_VALUES));
-        if has_final_cause {
+        if self.has_final_cause() {
             return None;
         }
         if let Some(stall) = whole.stall {
@@ -210,6 +207,12 @@ impl Results {
                 .events
                 .iter()
                 .any(|event| is_known_place(&event.place))
+    }
+
+    /// Returns whether the diagnosis has a cause that leaves no further question.
+    pub(super) fn has_final_cause(&self) -> bool {
+        self.diagnosis_with_cause()
+            .is_some_and(|story| !has_cause_among(story, &Cause::OF_UNSENT_VALUES))
     }
 
     fn diagnosis_with_cause(&self) -> Option<&Explanation> {

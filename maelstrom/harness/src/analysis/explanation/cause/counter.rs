@@ -385,10 +385,16 @@ impl<'a> WrongRead<'a> {
         let mut last_match = None;
         let mut next_read = None;
         let mut adds = Vec::new();
+        // The draft may have an earlier read that was already impossible.
+        let first_cited_read = records
+            .operations(&self.draft.operation_indices())
+            .into_iter()
+            .find(|entry| entry.f == "read" && !entry.is_final())
+            .unwrap_or(self.read);
         for entry in records
             .history
             .clients()
-            .take_while(|entry| entry.index < self.read.index)
+            .take_while(|entry| entry.index < first_cited_read.index)
         {
             let decrease = amount(entry).min(0);
             let increase = amount(entry).max(0);

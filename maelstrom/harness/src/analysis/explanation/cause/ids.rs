@@ -8,6 +8,7 @@ use super::handling::execution_on_last_node;
 use super::replication::blame_kill_between;
 use super::{Attribution, Cause, Draft};
 use crate::analysis::explanation::phrases::list;
+use crate::analysis::explanation::rounding::{EXACT_INTEGER_MAX, proof_of_rounding};
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -22,9 +23,6 @@ const PLAUSIBLE_TIMESTAMPS: Range<i128> = 978_307_200_000_000_000..4_102_444_800
 /// Two sequences of IDs are considered the same if they share a prefix of this length. A shorter prefix could match by
 /// chance.
 const MIN_COMMON_PREFIX_LEN: usize = 3;
-
-/// Above this magnitude, a double cannot represent every integer. IDs of at least this magnitude count as *large*.
-const EXACT_INTEGER_MAX: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
 /// The possible units of a timestamp, as `(nanoseconds per unit, name)`.
 const UNITS: [(i128, &str); 4] = [
@@ -52,13 +50,16 @@ impl TimedId {
     }
 }
 
-/// Detects that all IDs are wall-clock timestamps.
+/// Detects that all IDs are wall-clock timestamps. If they were rounded, their last digits may have made them unique.
 pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Attribution<'a>> {
     let records = draft.records;
     let ids: Vec<TimedId> = records
         .successes()
         .map(TimedId::of)
         .collect::<Option<_>>()?;
+    if proof_of_rounding(&ids.iter().map(|id| id.value).collect()).is_some() {
+        return None;
+    }
     let first = ids.first()?;
     let run_nanos = ids.last()?.reply_nanos - first.reply_nanos;
     let (_, unit) = UNITS.into_iter().find(|(unit_nanos, _)| {
@@ -79,7 +80,7 @@ pub(super) fn detect_rounded_ids<'a>(
     duplicate: &Operation,
 ) -> Option<Attribution<'a>> {
     let records = draft.records;
-    let is_large = |id: &Value| id.as_number().map(f64::abs) >= Some(EXACT_INTEGER_MAX);
+    let is_large = |id: &Value| id.as_number().map(f64::abs) >= Some(EXACT_INTEGER_MAX as f64);
     if !is_large(&records.ok_completion(duplicate)?.value) {
         return None;
     }

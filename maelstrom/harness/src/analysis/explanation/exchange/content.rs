@@ -77,8 +77,16 @@ impl Activity<'_> {
         if !self.has_text(row, key) {
             return false;
         }
-        let payload = self.records.payload(self.message(row));
         let json = key.to_plain_json();
+        // A call to a peer that names its key is about no other, whatever numbers it and its reply contain.
+        let call = self.message(self.request_of(row).unwrap_or(row));
+        if self.records.is_to_node(call)
+            && let Some(named) = self.records.table.data(call).get("key").map(key_text)
+            && named.parse::<i64>().is_ok()
+        {
+            return named == key_text(&json);
+        }
+        let payload = self.records.payload(self.message(row));
         let has_it_as_string =
             || json.is_string() && scalars(&payload.data).any(|scalar| *scalar == json);
         !self.records.parts(&payload, key).is_empty()

@@ -7,6 +7,7 @@
 //! | failure | the exchange shows |
 //! |---|---|
 //! | a missing or wrong value | the messages with that value or key, and the link that should have carried it |
+//! | a wrong value or sum without a complete cause | also the update that was handled unlike the others |
 //! | a wrong sum in a counter | the updates, from near the node's last correct read if no cause is known |
 //! | a failed request | that request, and the calls for which its node was waiting |
 //! | a node that crashed on Eddy | the node's last input and log lines |
@@ -21,11 +22,13 @@
 //! | `scope` | derives the subject's keys, nodes and period from that |
 //! | `content` | tells whether a message has a key or a value |
 //! | `work` | follows what a node did for one request |
+//! | `changes` | finds the update that changed the subject in an unusual way |
 //! | `strands` | lists everything that concerns the subject |
 //! | `excerpt` | keeps both ends of what is too long, and counts the rest |
 //! | `wording` | turns the excerpt into aligned lines |
 
 mod activity;
+mod changes;
 mod content;
 mod excerpt;
 mod finding;

@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::activity::{Activity, Item, Moment};
 use super::finding::{cited_items, subject_of_headline, unanswered_requests_in_breach};
+use crate::analysis::explanation::Explanation;
 use crate::analysis::explanation::attribution::MISSING_VALUES;
 use crate::analysis::explanation::onset::Service;
 use crate::analysis::explanation::phrases::Subject;
@@ -83,12 +84,20 @@ impl<'a> Scope<'a> {
             anchors.extend(missing_witness(activity, &anchors, &subject, node));
         }
 
-        let from = messages_among(&anchors)
-            .map(|item| activity.start(item))
-            .min()?;
-        let to = messages_among(&anchors)
-            .map(|item| activity.end(item))
-            .max()?;
+        // A cause that merely counts messages cites none of them.
+        let cites_only_reads = anchors
+            .iter()
+            .all(|item| item.row().is_some_and(|row| activity.is_client_read(row)));
+        let has_cause = records
+            .results
+            .diagnosis()
+            .is_some_and(Explanation::is_complete);
+        if (!has_cause || cites_only_reads) && !matches!(topic, Topic::Request(_)) {
+            anchors.extend(activity.unusual_update(&subject, &period_of(activity, &anchors)?));
+            requests = client_requests(activity, &anchors);
+        }
+
+        let period = period_of(activity, &anchors)?;
         let operations = records.operations(&subject.operations);
         let operation_times = operations.iter().map(|entry| &entry.time);
         let named_times = operation_times
@@ -103,7 +112,7 @@ impl<'a> Scope<'a> {
             topic,
             anchors,
             requests,
-            period: from..=to,
+            period,
             named_times,
         };
         scope.add_faults();
@@ -221,6 +230,15 @@ fn find_topic(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> T
     } else {
         Topic::State
     }
+}
+
+/// Returns the time from the first message among `items` to the last reply, or `None` if there is no message.
+fn period_of(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Option<RangeInclusive<Moment>> {
+    let from = messages_among(items)
+        .map(|item| activity.start(item))
+        .min()?;
+    let to = messages_among(items).map(|item| activity.end(item)).max()?;
+    Some(from..=to)
 }
 
 fn messages_among(items: &BTreeSet<Item>) -> impl Iterator<Item = Item> {

@@ -1,6 +1,8 @@
 //! Explains the write that a node still lacked at the end of a stall.
 
-use super::{Attribution, Cause, Draft};
+use std::cmp::Ordering;
+
+use super::{Attribution, Cause, Draft, best};
 use crate::analysis::explanation::key_requests::KeyRequests;
 use crate::analysis::explanation::loss::{Loss, Lost};
 use crate::analysis::explanation::{Tone, crash};
@@ -33,11 +35,11 @@ pub(super) fn detect<'a>(
     }
     let follow = || {
         let holder = key.reads.iter().find(|(_, (held, _))| held == value);
-        holder
-            .and_then(|(&holder, _)| compare_arrivals(&draft, key, [node, holder]))
-            .or_else(|| {
-                Loss::new(records, [write, read], Some(name), Lost::Element(value))?.follow(&draft)
-            })
+        let loss = Loss::new(records, [write, read], Some(name), Lost::Element(value));
+        best([
+            holder.and_then(|(&holder, _)| compare_arrivals(&draft, key, [node, holder])),
+            loss.and_then(|loss| loss.follow(&draft)),
+        ])
     };
     let followed = if model.is_transactional() {
         follow()
@@ -56,7 +58,8 @@ pub(super) fn detect<'a>(
     Some(attribution)
 }
 
-/// Detects that one of two nodes never got the other's value, or that they got the two values in opposite orders.
+/// Shows how the values of two nodes reached each of them. Detects that one node never got the other's value, or that they
+/// got the two values in opposite orders.
 fn compare_arrivals<'a>(
     draft: &Draft<'a>,
     key: &KeyRequests,
@@ -94,18 +97,31 @@ fn compare_arrivals<'a>(
     if let Some(clause) = dropped {
         return Some(draft.blame(Cause::NeverResent, clause));
     }
-    // Two messages may arrive in one microsecond, so the order of the record decides.
-    let arrival = |write: usize, node: usize| {
-        let receipt = spreads[write].as_ref()?.received.get(&node)?;
-        let row = receipt.row.or_else(|| key.write_of(values[write]))?;
-        Some(table.rows[row].received_order)
+    // Two messages may arrive in one microsecond, so the order of the record decides. Within a client's transaction, the
+    // order of its steps does.
+    let arrival = |own: usize, node: usize| match spreads[own].as_ref()?.received.get(&node)?.row {
+        Some(row) => Some((table.rows[row].received_order, 0)),
+        None => {
+            let step = key
+                .writes
+                .iter()
+                .rposition(|(value, _)| value == values[own])?;
+            Some((table.rows[key.writes[step].1].received_order, step))
+        }
     };
     // Each node holds `values[own]`. Did that value arrive after the other one?
-    let kept_last = |own: usize| Some(arrival(own, nodes[own])? > arrival(1 - own, nodes[own])?);
-    let which = match [kept_last(0)?, kept_last(1)?] {
-        [true, true] => "last",
-        [false, false] => "first",
-        _ => return None,
+    let order = |own: usize| Some(arrival(own, nodes[own])?.cmp(&arrival(1 - own, nodes[own])?));
+    let which = match [order(0), order(1)] {
+        [Some(Ordering::Greater), Some(Ordering::Greater)] => "last",
+        [Some(Ordering::Less), Some(Ordering::Less)] => "first",
+        _ if spreads.iter().any(Option::is_none) => return None,
+        _ => {
+            for node in nodes {
+                let (_, read) = key.reads[&node];
+                draft.add_client_request(&table.rows[read], Tone::Wrong);
+            }
+            return Some(draft.without_cause());
+        }
     };
     let [a, b] = nodes.map(|node| &table.endpoints[node]);
     let clause = format!(

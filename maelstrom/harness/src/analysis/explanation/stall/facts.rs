@@ -9,6 +9,7 @@ use super::Wait;
 use super::repetition::{self, Call};
 use crate::analysis::explanation::WholeRun;
 use crate::analysis::explanation::records::{Records, to_history_time};
+use crate::analysis::explanation::rounding::describe_rounded_field;
 use crate::cluster::net::is_reply;
 use crate::cluster::trace::{MessageRow, Stall};
 use crate::run::check::Results;
@@ -38,6 +39,9 @@ impl Results {
             ] {
                 facts.extend(lines.into_iter().take(LINES_MAX));
             }
+        }
+        if !self.has_final_cause() {
+            facts.extend(describe_rounded_field(&records));
         }
         // The states of a cluster that makes progress differ all the time.
         if whole.stall.is_some() {

@@ -23,6 +23,8 @@ pub struct Explanation {
     pub cause: Option<String>,
     /// The kind of cause, such as `never-resent`, or `None` if no cause is known.
     pub cause_name: Option<&'static str>,
+    /// Whether the cause leaves a part of the anomaly unexplained, which the headline then says.
+    pub(crate) is_partial: bool,
     /// The evidence for the cause. The field is `None` if there is nothing to report.
     pub evidence: Option<Evidence>,
     /// The relevant events, in chronological order.
@@ -160,6 +162,12 @@ impl Explanation {
             Some(cause) => format!("{}: {cause}.", self.claim),
             None => format!("{}.", self.claim),
         }
+    }
+
+    /// Returns whether a cause is known that accounts for the whole anomaly.
+    #[doc(hidden)]
+    pub fn is_complete(&self) -> bool {
+        self.cause_name.is_some() && !self.is_partial
     }
 
     /// Describes in one sentence what the replays of the run showed. Returns `None` if the run was not replayed.

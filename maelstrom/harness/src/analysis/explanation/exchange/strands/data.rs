@@ -136,7 +136,8 @@ impl Scope<'_> {
                 }
             }
         };
-        // A name such as `n0-17` may have any number, unless the nodes name what they store after the clients' keys.
+        // A name such as `n0-17` may have any number, unless the nodes name what they store after the clients' keys, or
+        // the number is another key of a cited request.
         let stores_by_key = strands
             .iter()
             .flatten()
@@ -146,7 +147,10 @@ impl Scope<'_> {
                 activity.is_to_service(row) && names_a_key(row) && activity.has_any_key(row, &keys)
             });
         let is_about_other_key = |row: Row| {
-            (stores_by_key || !activity.is_to_service(row)) && names_a_key(row) && !has_own_key(row)
+            let is_client_key = stores_by_key
+                || !activity.is_to_service(row)
+                || activity.has_any_key(row, &request_keys);
+            is_client_key && names_a_key(row) && !has_own_key(row)
         };
         for strand in strands {
             strand.retain(|item| !item.row().is_some_and(is_about_other_key));
