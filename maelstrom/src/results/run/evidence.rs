@@ -28,6 +28,8 @@ pub(crate) struct Evidence {
     pub aside: Option<String>,
     /// The cause that the explanation names, such as `never-resent`.
     pub cause_name: Option<&'static str>,
+    /// Whether that cause accounts for the whole anomaly.
+    pub has_complete_cause: bool,
     /// The exchange behind a failure, and what else is known about its cause.
     pub lines: Vec<String>,
     /// The options with which `eddy messages` prints all of that exchange.
@@ -68,6 +70,7 @@ impl Evidence {
             timeouts: timeout_sentence(results),
             aside: None,
             cause_name,
+            has_complete_cause: results.diagnosis().is_some_and(Explanation::is_complete),
             lines,
             exchange_filter: results.exchange().filter(),
             stacks: results.stack_lines(stacks),

@@ -106,7 +106,7 @@ impl RunResult {
             Ending::Failed(Failure::Stuck(proof) | Failure::Proven(proof)) => warning == proof,
             Ending::Failed(Failure::Anomaly(_, proof)) => {
                 let is_symptom = warning.kind.recovery_status().is_some();
-                let states_cause = is_symptom && self.evidence.cause_name.is_some();
+                let states_cause = is_symptom && self.evidence.has_complete_cause;
                 let states_stall =
                     proof.as_ref() == Some(warning) && self.describe_stall(warning).is_some();
                 states_cause || states_stall
@@ -257,7 +257,7 @@ impl RunResult {
             Some(format!(
                 "{status_label}: {finding}. The run is also invalid: {anomaly}"
             ))
-        } else if self.evidence.cause_name.is_none() {
+        } else if !self.evidence.has_complete_cause {
             let anomaly = anomaly.trim_end_matches('.');
             Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
         } else {
@@ -325,14 +325,21 @@ mod tests {
     #[test]
     fn known_cause_is_the_only_finding() {
         let mut run = run_with_warning(&["lost"], WarningKind::Stuck, true);
-        run.evidence.cause_name = Some("never-resent");
+        run.evidence.has_complete_cause = true;
         assert_eq!(run.bug_reason().unwrap(), "Invalid: cause.");
+    }
+
+    #[test]
+    fn partial_cause_does_not_hide_a_loss() {
+        let mut run = run_with_warning(&["wrong-sum"], WarningKind::LostValues, false);
+        run.evidence.cause_name = Some("stale-service-read");
+        assert_eq!(run.bug_reason().unwrap(), "Invalid: cause. Lost: evidence");
     }
 
     #[test]
     fn stuck_node_comes_before_the_value_that_it_did_not_resend() {
         let mut run = run_with_warning(&["lost"], WarningKind::Stuck, false);
-        run.evidence.cause_name = Some("never-resent");
+        run.evidence.has_complete_cause = true;
         run.warnings
             .extend(run_with_warning(&[], WarningKind::SilentNode, false).warnings);
         assert_eq!(
