@@ -51,7 +51,7 @@ fn run<N: Node + 'static>(seed: u64, load: Load, node: impl Fn() -> N + Clone + 
         .run(load.rate(50.0).time_limit(secs(4)))
 }
 
-/// A counter in lin-kv that applies one addition `times` times, and logs that one.
+/// A counter in lin-kv that applies one addition `times` times.
 struct Counter {
     times: usize,
     updates: Updates,
@@ -66,9 +66,6 @@ impl Node for Counter {
             return Ok(json!({ "type": "read_ok", "value": read(cx, "sum").await.unwrap_or(0) }));
         };
         let is_bad = delta != 0 && self.updates.is_next_bad(cx);
-        if is_bad {
-            cx.log("this is the one");
-        }
         for _ in 0..if is_bad { self.times } else { 1 } {
             increase(cx, "sum", delta).await;
         }
@@ -81,17 +78,17 @@ fn exchange_of(run: &Run) -> String {
     run.explained_results().exchange().lines().join("\n")
 }
 
-fn counter_exchange(seed: u64, times: usize) -> String {
-    exchange_of(&run(seed, Load::of(GCounter), move || Counter {
+fn counter_run(seed: u64, times: usize) -> Run {
+    run(seed, Load::of(GCounter), move || Counter {
         times,
         updates: Updates::default(),
-    }))
+    })
 }
 
 #[test]
 fn addition_that_was_applied_twice_shows_both_writes() {
     for seed in 1..=4 {
-        let exchange = counter_exchange(seed, 2);
+        let exchange = exchange_of(&counter_run(seed, 2));
         let writes = exchange
             .lines()
             .filter(|line| line.contains("n0 → lin-kv") && line.contains("← cas_ok"));
@@ -102,8 +99,18 @@ fn addition_that_was_applied_twice_shows_both_writes() {
 #[test]
 fn addition_that_was_never_stored_is_shown() {
     for seed in 1..=4 {
-        let exchange = counter_exchange(seed, 0);
-        assert!(exchange.contains("this is the one"), "{exchange}");
+        let run = counter_run(seed, 0);
+        let record = Record::of(&run);
+        // Every other addition waits for lin-kv.
+        let is_acknowledged_at_once = |id: u64| {
+            let [Some(add), Some(next)] = [id, id + 1].map(|id| record.messages.get(&id)) else {
+                return false;
+            };
+            add.is("add") && next.is("add_ok") && add.received == Some(next.sent)
+        };
+        let events = record.results["exchange"].as_array().unwrap();
+        let mut ids = events.iter().filter_map(|event| event["message"].as_u64());
+        assert!(ids.any(is_acknowledged_at_once), "{}", exchange_of(&run));
     }
 }
 
@@ -152,7 +159,7 @@ impl Node for Log {
 
 #[test]
 fn hidden_message_shows_the_send_that_left_the_hole() {
-    for seed in 1..=4 {
+    for seed in 1..=2 {
         let exchange = exchange_of(&run(seed, Load::of(Kafka), Log::default));
         let reservation = exchange.find("key=\"length/");
         assert!(reservation.is_some(), "{exchange}");

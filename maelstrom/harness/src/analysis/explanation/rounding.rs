@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn rounding_is_proved_only_by_digits_that_no_generator_explains() {
         const NANOS: i128 = 1_799_504_789_123_456_789;
-        let rounded = |integer: i128| (integer as f64).to_string().parse().unwrap();
+        let rounded = |integer: i128| (integer as f64).to_string().parse::<i128>().unwrap();
         let series = |start: i128, step: i128| (0..20).map(move |index| start + index * step);
         let is_proved = |integers: BTreeSet<i128>| proof_of_rounding(&integers).is_some();
 

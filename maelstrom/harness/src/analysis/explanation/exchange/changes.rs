@@ -100,7 +100,8 @@ impl Activity<'_> {
         if self.is_to_service(row) {
             // What a node stores for a request with one key is about that key, under whatever name.
             ["write", "cas"].contains(&records.kind(message))
-                && (self.keys_of(request).len() <= 1 || self.has_any_key(row, &[write.key.clone()]))
+                && (self.keys_of(request).len() <= 1
+                    || self.has_any_key(row, std::slice::from_ref(write.key)))
         } else {
             // How many peers get an element of a set depends on the topology.
             records.workload.data_model() != Some(DataModel::Set)

@@ -42,8 +42,7 @@ impl Scope<'_> {
     /// other nodes are left out.
     pub(super) fn work_for(&self, request: Row) -> Strand {
         let activity = self.activity;
-        let mut work = activity.work_for(request);
-        work.extend(self.calls_about_keys(request));
+        let work = activity.work_for(request);
         let message = |item: &Item| item.row().map(|row| activity.message(row));
         let is_for_bystander = |call: &MessageRow| {
             activity.records.is_to_node(call) && !self.nodes.contains(&call.dest)
@@ -59,27 +58,6 @@ impl Scope<'_> {
         work.into_iter()
             .filter(|item| !message(item).is_some_and(is_copy))
             .collect()
-    }
-
-    /// Returns the calls about the subject's keys that a node made while it had `request` open. With several requests
-    /// open, the order of its steps cannot tell for which of them.
-    fn calls_about_keys(&self, request: Row) -> impl Iterator<Item = Item> {
-        let activity = self.activity;
-        let keys = self.subject.keys();
-        let closing = activity.closing(request);
-        let is_call = move |row: Row| {
-            activity.message(row).answer.is_some() && activity.has_any_key(row, &keys)
-        };
-        activity
-            .steps_from(
-                activity.message(request).dest,
-                activity.start(Item::Message(request)),
-            )
-            .take_while(move |(moment, _)| *moment < closing)
-            .filter_map(move |&(_, step)| match step {
-                Step::Sent(row) if is_call(row) => Some(activity.item(row)),
-                _ => None,
-            })
     }
 
     /// Returns the message for which the node may have waited before it answered the last request.
