@@ -1,5 +1,7 @@
 //! `eddy test -w NAME`: runs a workload with the user's options. The exit codes are Maelstrom's.
 
+use std::slice;
+
 use anyhow::{Result, bail};
 use eddy_harness::cluster::host::Interrupts;
 use eddy_harness::tools::stderr::eprint_line;
@@ -8,7 +10,7 @@ use jiff::ZonedDateTime;
 
 use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
-use crate::exit::{maelstrom_exit_code, usage_error};
+use crate::exit::{EXIT_CRASH, maelstrom_exit_code, usage_error};
 use crate::results::{Harness, RunResult, SuiteResult};
 use crate::run::console::{print, print_fitted};
 use crate::run::shrink;

@@ -12,6 +12,7 @@ mod crash_point;
 mod data_directories;
 mod file_name;
 mod hang;
+pub(crate) mod long_line;
 mod message_limit;
 #[cfg(unix)]
 mod output;

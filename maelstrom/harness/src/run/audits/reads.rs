@@ -280,7 +280,7 @@ impl<'a> ReadCheck<'a> {
         let run = self.run;
         self.count(kind, || {
             Warning::of_cluster(kind, 1, format!("{} {}", run.cite(read), describe()))
-                .about(Subject::of_operations([read]).with_key(key))
+                .about(Subject::of_operations([read]).with_key(&normalize(key)))
         });
     }
 
@@ -345,5 +345,5 @@ fn unwritten_element_warning(
     );
     let operations = std::iter::once(read).chain(failure);
     Warning::of_cluster(WarningKind::UnwrittenValue, 1, text)
-        .about(Subject::of_operations(operations).with_key(key))
+        .about(Subject::of_operations(operations).with_key(&normalize(key)))
 }

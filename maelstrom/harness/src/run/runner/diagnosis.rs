@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow, bail};
 
 use super::calls::{Call, CallOutcome};
-use super::long_line::LongLine;
+use crate::cluster::host::long_line::LongLine;
 use crate::cluster::host::{BuildTool, Hang, Host, RecentOutput};
 use crate::cluster::net::{EndpointId, Message, Net};
 use crate::run::check::Breach;

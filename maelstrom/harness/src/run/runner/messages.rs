@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::Runner;
-use super::long_line::{LONG_LINE_BYTES, LongLine};
 use super::quote::{PROBLEM_CHARS_MAX, quote};
 use crate::cluster::host::BuildTool;
+use crate::cluster::host::long_line::{LONG_LINE_BYTES, LongLine};
 use crate::cluster::net::{
     Body, EndpointId, Message, Role, SendError, body_text, parse_line, with_escapes,
 };

@@ -15,7 +15,6 @@
 mod calls;
 mod diagnosis;
 mod error_replies;
-pub(crate) mod long_line;
 mod messages;
 mod nodes;
 mod quote;

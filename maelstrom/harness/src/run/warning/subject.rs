@@ -8,7 +8,6 @@ use serde_json::Value as Json;
 
 use crate::edn::Value;
 use crate::history::Operation;
-use crate::run::workload::{Effect, normalize};
 
 /// What a warning, a breach or an explanation is about. Eddy selects the exchange from this, and never from the text.
 ///
@@ -68,14 +67,13 @@ impl Subject {
         }
     }
 
-    /// Adds a key, as the clients' operations have it. [`Effect::NO_KEY`] adds nothing.
+    /// Adds a key, as the clients' operations have it. `nil`, the key of a set or a counter, adds nothing.
     #[must_use]
     pub fn with_key(mut self, key: &Value) -> Subject {
-        let key = normalize(key).into_owned();
         match self.key {
-            _ if key == *Effect::NO_KEY => {}
-            None => self.key = Some(key),
-            Some(_) => self.other_keys.push(key),
+            _ if key.is_nil() => {}
+            None => self.key = Some(key.clone()),
+            Some(_) => self.other_keys.push(key.clone()),
         }
         self
     }

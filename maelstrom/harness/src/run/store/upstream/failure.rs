@@ -2,9 +2,9 @@
 
 use std::fmt;
 
+use crate::cluster::host::long_line::{LIMIT_OF_GO_LIBRARY, SCANNER_ERROR};
 use crate::edn::Value;
 use crate::run::check::Verdict;
-use crate::run::runner::long_line::{LIMIT_OF_GO_LIBRARY, SCANNER_ERROR};
 use crate::run::warning::Warning;
 use crate::tools::text::cut_off;
 

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 /// A line of this many bytes, without its line break, is the shortest that the library cannot read.
-pub(super) const LONG_LINE_BYTES: usize = 64 * 1024;
+pub(crate) const LONG_LINE_BYTES: usize = 64 * 1024;
 
 /// A node that is still running this long after a line has survived it. A busy node may first have to read a backlog.
 const EXIT_DELAY_MAX: Duration = Duration::from_secs(2);
@@ -18,7 +18,7 @@ pub(crate) const LIMIT_OF_GO_LIBRARY: &str =
     "Maelstrom's Go library stops reading at a line of 64 KiB or more, so send smaller messages.";
 
 /// The first line of at least [`LONG_LINE_BYTES`] that a node's process received.
-pub(super) struct LongLine {
+pub(crate) struct LongLine {
     pub bytes: usize,
     pub sender: String,
     /// The time of the delivery, on the host's clock.
@@ -30,7 +30,7 @@ pub(super) struct LongLine {
 impl LongLine {
     /// Blames this line for the exit of `node`, whose last log lines are `stderr`. Returns `None` if the node survived
     /// the line, or has since logged something else, which may be the real reason.
-    pub(super) fn blame(
+    pub(crate) fn blame(
         &self,
         node: &str,
         exited_at: Duration,
