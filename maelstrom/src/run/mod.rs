@@ -44,7 +44,9 @@ pub(crate) use summary::{print_run, print_summary};
 
 /// Returns a run of g-set on one node, which still needs its outcome.
 #[cfg(test)]
-pub(crate) fn example_run(rules: crate::check::PassRules) -> eddy_harness::analysis::run::PendingRun {
+pub(crate) fn example_run(
+    rules: crate::check::PassRules,
+) -> eddy_harness::analysis::run::PendingRun {
     use eddy_harness::analysis::run::PendingRun;
     use eddy_harness::run::phases::Plan;
     use eddy_harness::run::store::RunRecord;

@@ -125,7 +125,7 @@ fn explained_warning<'a>(results: &'a Results, warnings: &[Warning]) -> Option<(
 pub(crate) fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> {
     let mut lines = results.event_lines();
     if let Some(diagnosis) = results.diagnosis()
-        && (diagnosis.evidence != Some(explanation::Evidence::NoCause) || stacks.lines().is_empty())
+        && (diagnosis.evidence != Some(explanation::Support::NoCause) || stacks.lines().is_empty())
     {
         lines.extend(diagnosis.replay_summary());
     }

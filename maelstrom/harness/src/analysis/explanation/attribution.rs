@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::Evidence;
 use super::Explanation;
+use super::Support;
 use super::draft::Draft;
 use crate::analysis::ending::MISSING_VALUE_ANOMALIES;
 use crate::cluster::net::{Fate, Intervention};
@@ -93,7 +93,7 @@ pub(super) struct Attribution<'a> {
     pub claim: Option<String>,
     /// The change with which a replay avoids the fault or the dropped message that the cause blames.
     pub intervention: Option<Intervention>,
-    pub evidence: Option<Evidence>,
+    pub evidence: Option<Support>,
     /// Whether the cause leaves a part of the anomaly unexplained, which `clause` then says.
     pub is_partial: bool,
 }
@@ -104,7 +104,7 @@ impl<'a> Draft<'a> {
         Attribution {
             cause: Some(cause),
             clause: Some(clause.into()),
-            evidence: Some(Evidence::Records),
+            evidence: Some(Support::Records),
             ..self.without_cause()
         }
     }
@@ -177,7 +177,7 @@ impl Attribution<'_> {
     /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.
     pub(super) fn explain(mut self, anomaly: &str, claim: &str) -> Explanation {
         if self.draft.records.budget.is_spent() {
-            self.evidence = Some(Evidence::SearchTooLong);
+            self.evidence = Some(Support::SearchTooLong);
             if self.cause.take().is_some() {
                 self.clause = None;
             }

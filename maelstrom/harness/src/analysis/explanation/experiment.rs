@@ -14,7 +14,7 @@
 
 use std::time::Duration;
 
-use super::Evidence;
+use super::Support;
 use super::anomaly::{Anomaly, Symptom};
 use super::records::{Records, amount};
 use super::replayer::{Replayed, Replayer, Unconfirmed};
@@ -62,7 +62,7 @@ impl<'a> Experiments<'a> {
         &mut self,
         anomaly: &Anomaly<'_>,
         intervention: Intervention,
-    ) -> Result<Evidence, Unconfirmed> {
+    ) -> Result<Support, Unconfirmed> {
         // Once the run is known to fail without any fault, no fault can be its cause.
         if let Some(Err(reason)) = self.without_faults {
             return Err(reason);
@@ -72,7 +72,7 @@ impl<'a> Experiments<'a> {
             results, history, ..
         } = self.replay_cached(intervention, horizon(anomaly))?;
         if is_valid(results) {
-            return Ok(Evidence::ReplayPasses(intervention));
+            return Ok(Support::ReplayPasses(intervention));
         }
         let replay = Records::new(records.workload, results, history, None);
         let evidence = compare(anomaly, &replay, intervention).ok_or(Unconfirmed::Rejected)?;
@@ -138,17 +138,17 @@ fn compare(
     anomaly: &Anomaly<'_>,
     replay: &Records<'_>,
     intervention: Intervention,
-) -> Option<Evidence> {
+) -> Option<Support> {
     let original = anomaly.draft.records;
     match anomaly.symptoms.first() {
         Some(Symptom::MissingElement(missing)) => {
             is_element_returned(replay, &original.node(missing.read), missing.element)
-                .then_some(Evidence::ReplayCures(intervention))
+                .then_some(Support::ReplayCures(intervention))
         }
         Some(Symptom::WrongSum { read }) => compare_sums(original, read, replay, intervention),
         _ => {
             let involved = original.operations(&anomaly.draft.operation_indices());
-            (!has_recurred(replay, &involved)).then_some(Evidence::ReplayDiffers(intervention))
+            (!has_recurred(replay, &involved)).then_some(Support::ReplayDiffers(intervention))
         }
     }
 }
@@ -170,19 +170,19 @@ fn compare_sums(
     read: &Operation,
     replay: &Records<'_>,
     intervention: Intervention,
-) -> Option<Evidence> {
+) -> Option<Support> {
     let analysis = replay.results.workload_as::<CounterAnalysis>()?;
     let node = original.node(read);
     let is_on_node = |read: &Operation| replay.node(read) == node;
     let Some(new_read) = analysis.errors.iter().find(|error| is_on_node(error)) else {
         let has_final_read = analysis.final_reads.iter().any(is_on_node);
-        return has_final_read.then_some(Evidence::ReplayCures(intervention));
+        return has_final_read.then_some(Support::ReplayCures(intervention));
     };
     // `certain` is the sum of the acknowledged additions.
     let original_sum = original.results.workload_as::<CounterAnalysis>()?.certain;
     let error_before = (amount(read) - original_sum).unsigned_abs();
     let error_after = (amount(new_read) - analysis.certain).unsigned_abs();
-    (error_after < error_before).then_some(Evidence::ReplayShrinks(
+    (error_after < error_before).then_some(Support::ReplayShrinks(
         intervention,
         [error_before, error_after],
     ))

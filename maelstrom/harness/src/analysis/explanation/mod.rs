@@ -65,7 +65,7 @@ use std::collections::BTreeSet;
 pub use crate::run::check::explanation::picture::{
     Cell, Grid, GridRow, Mark, Part, Picture, Shape, Timeline, Tone, Transaction,
 };
-pub use crate::run::check::explanation::{Event, Evidence, Explanation, Record};
+pub use crate::run::check::explanation::{Event, Explanation, Record, Support};
 pub use onset::warning_with_operation;
 pub use phrases::value_in_words;
 pub use replayer::Replay;
@@ -134,7 +134,7 @@ impl Explanation {
                     Ok(evidence) => Some(evidence),
                     // As in a real-time run, the records alone suffice, unless a replay has already
                     // refuted another cause.
-                    Err(Unconfirmed::OverBudget) if !is_refuted => Some(Evidence::ReplayTooLong),
+                    Err(Unconfirmed::OverBudget) if !is_refuted => Some(Support::ReplayTooLong),
                     Err(_) => {
                         is_refuted = true;
                         continue;
@@ -152,7 +152,7 @@ impl Explanation {
         });
         if is_refuted && attribution.cause.is_none() {
             // A search for a silent link would blame the same dropped message again.
-            attribution.evidence = Some(Evidence::NoCause);
+            attribution.evidence = Some(Support::NoCause);
         } else {
             attribution = with_stopped_replication(attribution, example);
         }

@@ -7,7 +7,7 @@ use super::attribution::Cause;
 use super::onset::warning_with_operation;
 use super::records::Records;
 use super::{
-    Evidence, Explanation, Picture, Replayer, commit, conflict, crash, dirty_write, exchange, stall,
+    Explanation, Picture, Replayer, Support, commit, conflict, crash, dirty_write, exchange, stall,
 };
 use crate::analysis::ending::MISSING_VALUE_ANOMALIES;
 use crate::cluster::trace::{Log, MessageTable, Stall, StateLog, Symptom};
@@ -94,7 +94,7 @@ impl Results {
     /// Returns whether the search for a cause has given up.
     pub(crate) fn has_spent_budget(&self) -> bool {
         self.diagnosis()
-            .is_some_and(|story| story.evidence == Some(Evidence::SearchTooLong))
+            .is_some_and(|story| story.evidence == Some(Support::SearchTooLong))
     }
 
     /// Returns whether the anomaly's cause says that some messages were never sent, or never stopped.
@@ -164,7 +164,7 @@ impl Results {
             let is_refuted = self
                 .diagnosis
                 .as_ref()
-                .is_some_and(|story| story.evidence == Some(Evidence::NoCause));
+                .is_some_and(|story| story.evidence == Some(Support::NoCause));
             if is_refuted && stall.symptom == Symptom::MissingValues {
                 return None;
             }

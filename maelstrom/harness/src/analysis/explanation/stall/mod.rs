@@ -17,7 +17,7 @@ use super::attribution::{Attribution, Cause, FAILED_REQUESTS, MISSING_VALUES};
 use super::draft::Draft;
 use super::onset::{DELAY_MAX, Service};
 use super::records::{Records, to_history_time};
-use super::{Event, Evidence, Tone, commit};
+use super::{Event, Support, Tone, commit};
 use crate::cluster::trace::{MessageRow, Stall, Symptom};
 use crate::history::Kind;
 use crate::run::warning::{Warning, WarningKind};
@@ -42,7 +42,7 @@ pub(super) fn explain_stall(
             explain_missing_values(&wait, stall, warnings),
         ),
     };
-    attribution.evidence.get_or_insert(Evidence::NoCause);
+    attribution.evidence.get_or_insert(Support::NoCause);
     let subject = &mut attribution.draft.subject;
     subject.nodes.extend_from_slice(&stall.nodes);
     if let Some(warning) = warnings.iter().find(|warning| warning.first == stall.claim) {

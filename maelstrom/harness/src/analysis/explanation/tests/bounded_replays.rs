@@ -92,7 +92,7 @@ fn explain_kills(period: u64, budget: u64) -> (Explanation, Vec<Extent>) {
 fn failing_replay_stops_early_and_passing_replay_runs_to_its_end() {
     let (explanation, replays) = explain_kills(u64::MAX, u64::MAX);
     assert!(
-        matches!(explanation.evidence, Some(Evidence::ReplayDiffers(_))),
+        matches!(explanation.evidence, Some(Support::ReplayDiffers(_))),
         "{explanation:?}"
     );
     let anomaly_at = explanation.events.last().unwrap().at;
@@ -109,7 +109,7 @@ fn failing_replay_stops_early_and_passing_replay_runs_to_its_end() {
 #[test]
 fn bug_that_needs_no_fault_is_refuted_early() {
     let (explanation, replays) = explain_kills(300, u64::MAX);
-    assert_eq!(explanation.evidence, Some(Evidence::NoCause));
+    assert_eq!(explanation.evidence, Some(Support::NoCause));
     assert_eq!(replays.len(), 2);
     assert!(
         replays.iter().all(|replay| replay.time < TIME_LIMIT / 2),
@@ -124,7 +124,7 @@ fn spent_budget_neither_confirms_nor_refutes() {
         let (explanation, replays) = explain_kills(period, 2_000);
         assert_eq!(
             (explanation.cause_name, explanation.evidence),
-            (Some("killed"), Some(Evidence::ReplayTooLong))
+            (Some("killed"), Some(Support::ReplayTooLong))
         );
         assert_eq!(
             replays.iter().map(|replay| replay.messages).sum::<u64>(),
@@ -136,6 +136,6 @@ fn spent_budget_neither_confirms_nor_refutes() {
 #[test]
 fn replay_that_cannot_reach_the_anomaly_is_not_started() {
     let (explanation, replays) = explain_kills(u64::MAX, 10);
-    assert_eq!(explanation.evidence, Some(Evidence::ReplayTooLong));
+    assert_eq!(explanation.evidence, Some(Support::ReplayTooLong));
     assert!(replays.is_empty(), "{replays:?}");
 }

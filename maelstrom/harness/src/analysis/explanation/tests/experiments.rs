@@ -61,7 +61,7 @@ fn cause_is_confirmed_if_the_replay_passes() {
     assert_eq!(explanation.cause_name, Some("never-resent"));
     assert_eq!(
         explanation.evidence,
-        Some(Evidence::ReplayPasses(Intervention::Deliver(3)))
+        Some(Support::ReplayPasses(Intervention::Deliver(3)))
     );
 }
 
@@ -71,18 +71,18 @@ fn cause_is_refuted_if_the_anomaly_remains() {
     let explanation = explain_with_replays("[9]", "[9]");
     assert_eq!(
         (explanation.cause_name, explanation.evidence),
-        (None, Some(Evidence::NoCause))
+        (None, Some(Support::NoCause))
     );
 }
 
 /// Delivering the message restores value 8, but that replay still fails, because value 9 is missing. After such a
 /// partial fix, the dropped message counts as the cause only if the replay without faults passes.
-/// `Evidence::ReplayCures` represents this case.
+/// `Support::ReplayCures` represents this case.
 #[test]
 fn partial_fix_requires_a_passing_fault_free_replay() {
     assert_eq!(
         explain_with_replays("[8]", "[8 9]").evidence,
-        Some(Evidence::ReplayCures(Intervention::Deliver(3)))
+        Some(Support::ReplayCures(Intervention::Deliver(3)))
     );
     assert_eq!(explain_with_replays("[8]", "[8]").cause_name, None);
 }

@@ -523,7 +523,7 @@ fn spent_budget_leaves_the_anomaly_without_a_cause() {
     let story = example.explain(attribution);
     assert_eq!(
         (story.cause_name, story.evidence),
-        (None, Some(Evidence::SearchTooLong))
+        (None, Some(Support::SearchTooLong))
     );
     assert!(!story.events.is_empty());
 }

@@ -26,7 +26,7 @@ pub struct Explanation {
     /// Whether the cause leaves a part of the anomaly unexplained, which the headline then says.
     pub(crate) is_partial: bool,
     /// The evidence for the cause. The field is `None` if there is nothing to report.
-    pub evidence: Option<Evidence>,
+    pub evidence: Option<Support>,
     /// The relevant events, in chronological order.
     pub events: Vec<Event>,
     /// The picture that illustrates the explanation.
@@ -73,7 +73,7 @@ impl Record {
 /// The evidence that supports an explanation. Most variants come from a *replay*, which simulates the run again with
 /// some faults removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Evidence {
+pub enum Support {
     /// The recorded messages and faults show the cause.
     Records,
     /// The run passes when it is replayed with the given intervention. An *intervention* delivers a dropped message or
@@ -105,7 +105,7 @@ pub enum Evidence {
     SearchTooLong,
 }
 
-impl Evidence {
+impl Support {
     /// Describes in one sentence what the replays showed, or says that no cause is known.
     fn summary(self) -> Option<String> {
         let describe_intervention = |intervention| match intervention {
@@ -113,42 +113,42 @@ impl Evidence {
             Intervention::SuspendFaults(..) => "without that fault",
         };
         Some(match self {
-            Evidence::Records => return None,
-            Evidence::ReplayPasses(intervention) => {
+            Support::Records => return None,
+            Support::ReplayPasses(intervention) => {
                 format!(
                     "Confirmed by replay: {}, the run passes.",
                     describe_intervention(intervention)
                 )
             }
-            Evidence::ReplayCures(intervention) => {
+            Support::ReplayCures(intervention) => {
                 format!(
                     "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
                     describe_intervention(intervention)
                 )
             }
-            Evidence::ReplayShrinks(intervention, [before, after]) => {
+            Support::ReplayShrinks(intervention, [before, after]) => {
                 format!(
                     "In a replay {}, the sum is off by {after} instead of {before}. Without any fault, the run passes.",
                     describe_intervention(intervention)
                 )
             }
-            Evidence::ReplayDiffers(intervention) => {
+            Support::ReplayDiffers(intervention) => {
                 format!(
                     "In a replay {}, these operations do not all recur, but the run still fails. Without any fault, it passes.",
                     describe_intervention(intervention)
                 )
             }
-            Evidence::ReplayTooLong => {
+            Support::ReplayTooLong => {
                 "Not tested by replay: the run has too many messages. Try a lower --time-limit or --rate.".to_owned()
             }
-            Evidence::SearchTooLong => {
+            Support::SearchTooLong => {
                 "No cause found: the run is too large to search. Try a lower --time-limit or --rate.".to_owned()
             }
-            Evidence::NoCause => "No cause found.".to_owned(),
-            Evidence::NeedsFaults => {
+            Support::NoCause => "No cause found.".to_owned(),
+            Support::NeedsFaults => {
                 "No cause found. Replayed without faults, the run passes.".to_owned()
             }
-            Evidence::NeedsNoFaults => {
+            Support::NeedsNoFaults => {
                 "No cause found. Replayed without faults, the run still fails.".to_owned()
             }
         })
