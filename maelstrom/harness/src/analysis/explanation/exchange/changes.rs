@@ -6,7 +6,7 @@
 //!
 //! Like module `work`, this only decides what is shown, and no sentence rests on it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use super::activity::{Activity, Item, Moment};
@@ -115,7 +115,18 @@ impl Activity<'_> {
     fn can_affect(&self, update: &Update, period: &RangeInclusive<Moment>) -> bool {
         let item = Item::Message(update.request);
         let is_over = update.is_acknowledged && self.end(item) < *period.start();
-        self.start(item) <= *period.end() && (!is_over || self.has_counter())
+        // Later writes replace a register's value, unless a repeated change brings it back.
+        let is_replaced = update.is_acknowledged
+            && self.records.has_registers()
+            && !self.repeats_a_change(update);
+        self.start(item) <= *period.end() && (!is_over || self.has_counter()) && !is_replaced
+    }
+
+    fn repeats_a_change(&self, update: &Update) -> bool {
+        let messages = update.changes.iter().map(|&row| self.message(row));
+        let routes =
+            BTreeSet::from_iter(messages.map(|message| [message.src, message.dest, message.kind]));
+        routes.len() < update.changes.len()
     }
 
     fn has_counter(&self) -> bool {
