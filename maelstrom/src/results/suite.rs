@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use eddy_harness::analysis::ending::{Conclusion, Ending, Pass};
 use eddy_harness::run::warning::WarningKind;
-use eddy_harness::tools::text::counted;
+use eddy_harness::tools::text::{counted, list};
 
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_goals, missed_limits, worst_value};
@@ -135,8 +135,7 @@ impl SuiteResult {
         decides.then_some(part)
     }
 
-    /// Returns a sentence for each failed run whose bug is of another kind than that in the assessment, and than those in
-    /// the sentences before it.
+    /// Returns a sentence for each failed run with a kind of bug that neither the assessment nor an earlier sentence has.
     pub(crate) fn other_bugs(&self) -> Vec<String> {
         let own_runs = self.runs.iter().map(|run| (run, ""));
         let partition_runs = self
@@ -150,13 +149,19 @@ impl SuiteResult {
                 continue;
             };
             let kinds = run.failure_kinds();
-            if !seen_kinds.is_empty() && kinds.is_disjoint(&seen_kinds) {
+            if !seen_kinds.is_empty() && !kinds.is_subset(&seen_kinds) {
                 let name = run
                     .origin
                     .seed
                     .map_or("Another run".to_owned(), |seed| format!("Seed {seed}"));
-                let reason = reason.trim_end_matches('.');
-                sentences.push(format!("{name}{options} failed in another way. {reason}."));
+                // The reason may state only the kind that is already known.
+                sentences.push(if kinds.is_disjoint(&seen_kinds) {
+                    let reason = reason.trim_end_matches('.');
+                    format!("{name}{options} failed in another way. {reason}.")
+                } else {
+                    let names = list(kinds.difference(&seen_kinds).cloned());
+                    format!("{name}{options} also has these anomalies: {names}.")
+                });
             }
             seen_kinds.extend(kinds);
         }

@@ -52,9 +52,9 @@ impl TestSpec {
     }
 
     /// Publishes what the checkers found. A canceled run is left out, because it may fail only for being incomplete.
-    fn publish_check(&self, run: &Run) {
+    fn publish_check(&self, result: impl FnOnce() -> RunResult) {
         if self.monitor.status().wants_check && self.session.cancellation.check().is_ok() {
-            self.monitor.publish(RunResult::of(run));
+            self.monitor.publish(result());
         }
     }
 
@@ -161,7 +161,14 @@ pub(super) fn completed_by_harness(run: Run) -> Result<Run> {
         Some(error) if run.abort_cause().is_some_and(AbortCause::is_in_harness) => {
             bail!("{error:#}")
         }
-        _ => Ok(run),
+        _ => match run
+            .warnings()
+            .iter()
+            .find(|warning| warning.kind.blames_harness())
+        {
+            Some(warning) => bail!("{}", warning.first),
+            None => Ok(run),
+        },
     }
 }
 
@@ -239,15 +246,25 @@ impl<'a> Execution<'a> {
             return Err(failure);
         }
         let test = self.run_plan.test;
-        let run = pending.check(outcome);
         if self.replay_step.is_some() {
-            return Ok(run);
+            return Ok(pending.check(outcome));
         }
+        // A user who quits during a long check must still learn of the crash.
+        if let (Some(cause), Some(error)) = (outcome.abort_cause, &outcome.failure)
+            && !host.has_started_copy()
+        {
+            test.publish_check(|| {
+                let mut result = RunResult::of_error(cause, error);
+                result.revise(|_, warnings| warnings.clone_from(&outcome.warnings));
+                result
+            });
+        }
+        let run = pending.check(outcome);
         if host.has_started_copy() && test.is_failed_by(&run) {
             self.reject_copy();
             return Err(Error::new(Interrupted).context(Discarded));
         }
-        test.publish_check(&run);
+        test.publish_check(|| RunResult::of(&run));
         Ok(run)
     }
 
@@ -291,7 +308,7 @@ impl<'a> Execution<'a> {
         if !may_run_copy && let Some(pending) = self.early_check.take() {
             let run = pending.check(Outcome::of_history(history.clone(), warnings.to_vec()));
             if has_anomaly(&run.results().failures()) {
-                self.run_plan.test.publish_check(&run);
+                self.run_plan.test.publish_check(|| RunResult::of(&run));
             }
         }
     }

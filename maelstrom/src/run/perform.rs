@@ -13,7 +13,7 @@ use eddy_harness::tools::stacks::Stacks;
 use eddy_supervised_host::SupervisedHost;
 
 use super::console::Console;
-use super::execute::Execution;
+use super::execute::{Discarded, Execution};
 use super::housekeeping;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, verify_replay};
@@ -63,8 +63,7 @@ pub(crate) fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> 
 /// # Errors
 ///
 /// Returns an error if the run cannot begin, for example because its directory cannot be created. The error is
-/// `Interrupted` if the run was canceled before it began, or [`Discarded`](super::Discarded). A run that aborts is no
-/// error.
+/// `Interrupted` if the run was canceled before it began, or [`Discarded`]. A run that aborts is returned.
 pub(crate) fn run_and_check(
     spec: &TestSpec,
     seed: Seed,
@@ -174,14 +173,20 @@ impl StartedRun<'_> {
             directory.write_recovery(&outcome.recovery_record)
         ]));
 
-        let is_interrupted = outcome.failure.is_some() && outcome.abort_cause.is_none();
         let unfinished = self.prepare_for_exit(outcome.failure.is_some());
-        if is_interrupted {
-            console.info("Interrupted; checking the history so far");
-            // A user who has interrupted the run may also kill this process before the checkers finish.
-            unfinished.store();
-        } else {
-            console.info("Run complete");
+        // The user may quit or kill this process before the checkers finish.
+        match (&outcome.failure, outcome.abort_cause) {
+            (None, _) => console.info("Run complete"),
+            (Some(error), _) if error.is::<Discarded>() => {}
+            (Some(_), None) => {
+                console.info("Interrupted; checking the history so far");
+                unfinished.store();
+            }
+            (Some(_), Some(cause)) if cause.is_in_harness() || host.has_started_copy() => {}
+            (Some(error), Some(_)) => {
+                // The results are written again, and a write error is reported then.
+                let _ = directory.write_failure(&format!("{error:#}"));
+            }
         }
         console.begin_analysis(outcome.history.len());
         let mut run = execution.check(pending, outcome, &*host).inspect_err(|_| {

@@ -55,16 +55,18 @@ pub(super) fn find_replay_difference(original: &Run, plan: &RunPlan<'_>) -> Resu
     let outcome = execution.run(replay_plan, &mut host, &mut observer);
     let replay = completed_by_harness(execution.check(pending, outcome, &host)?)?;
     first_differing_message(
-        compared_part(&message_log(original)?, count),
-        compared_part(&message_log(&replay)?, count),
+        &first_messages(original, count)?,
+        &first_messages(&replay, count)?,
     )
 }
 
-fn message_log(run: &Run) -> Result<Vec<u8>> {
-    match run.directory() {
-        Some(directory) => Ok(fs::read(directory.join(MESSAGES_FILE))?),
-        None => Ok(run.message_log().context("no messages were kept")?.clone()),
-    }
+/// Returns the part of a run's message log that is compared.
+fn first_messages(run: &Run, count: u64) -> Result<Vec<u8>> {
+    let part = |log: &[u8]| compared_part(log, count).to_vec();
+    Ok(match run.directory() {
+        Some(directory) => part(&fs::read(directory.join(MESSAGES_FILE))?),
+        None => part(&run.message_log().context("no messages were kept")?),
+    })
 }
 
 /// Stops a replay after the messages that are compared.

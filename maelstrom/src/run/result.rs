@@ -46,7 +46,10 @@ pub(crate) fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 pub(crate) fn perform_in_memory(spec: &TestSpec, seed: Seed) -> Result<Run> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
     let mut run = plan.run_in_memory(plan.runner_plan(), spec.config.is_simulated())?;
-    run.explain(None);
+    // Nobody waits for the explanation of an interrupted run that does not count.
+    if !run.is_interrupted() || RunResult::of(&run).ending().holds_for_partial_history() {
+        run.explain(None);
+    }
     Ok(run)
 }
 

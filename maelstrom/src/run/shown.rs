@@ -93,7 +93,7 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
 fn can_shrink(spec: &TestSpec, run: &RunResult) -> bool {
     let has_failed = run.verdict() == Some(Verdict::Invalid)
         || (spec.config.is_simulated() && run.bug_warning().is_some());
-    has_failed && spec.session.cancellation.check().is_ok()
+    has_failed && !run.ending().blames_harness() && spec.session.cancellation.check().is_ok()
 }
 
 /// Searches for a smaller run that also fails, and prints its results. If there is none, prints those of `finished`.

@@ -4,7 +4,7 @@ use std::fs;
 
 use eddy_harness::cluster::host::Interrupts;
 use eddy_harness::run::store::RunDirectory;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::closing::{bug_notice, last_line, verdict_line};
 use super::console::print;
@@ -15,11 +15,14 @@ use crate::spec::{Output, own_program_name};
 use crate::stored::StoredRun;
 
 impl Unfinished {
-    /// Stores the verdict `unknown` unless there is a verdict, and returns the content of `results.json`.
+    /// Stores the verdict `unknown` unless there is a verdict or a crash, and returns the content of `results.json`.
     pub(crate) fn store(&self) -> Json {
         let directory = RunDirectory::open(&self.directory);
         let stored = fs::read(directory.file("results.json")).unwrap_or_default();
         serde_json::from_slice(&stored).unwrap_or_else(|_| {
+            if let Some((_, crash)) = directory.abort() {
+                return json!({ "verdict": "unknown", "explanation": { "text": crash } });
+            }
             // Ignore a write failure, because the reason is also printed on the console.
             let reason = self.reason();
             let written = directory.write_unchecked(&self.record, self.is_interrupted, &reason);
@@ -42,7 +45,7 @@ impl Unfinished {
             .unwrap_or(Verdict::Unknown);
         print(&self.record.description);
         print(&verdict.name().to_uppercase());
-        if verdict == Verdict::Unknown {
+        if verdict == Verdict::Unknown && directory.abort().is_none() {
             print(&self.reason());
         } else if let Some(explanation) = json["explanation"]["text"].as_str() {
             print(explanation);

@@ -72,7 +72,7 @@ fn describe_bug(result: &RunResult) -> Option<String> {
         return Some(breach.headline.clone());
     }
     Some(match failure {
-        Failure::Aborted(..) => "It aborted before it could be checked.".to_owned(),
+        Failure::Aborted(..) => "It aborted.".to_owned(),
         Failure::AbortedLater(_) => "It aborted during the recovery check.".to_owned(),
         Failure::Denied => "It has a warning, and --deny-warnings allows none.".to_owned(),
         // The recovery check reads only some keys back, so it has no totals.

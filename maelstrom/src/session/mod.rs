@@ -13,7 +13,7 @@
 //! | a new build | the build, under `--watch` | the command | dropped |
 //! | Ctrl-C or SIGTERM | the signal handler | the command | reported |
 //!
-//! `RunPlan::execute` decides what remains of a canceled run, and `Job::outlasts` whether that counts. After a signal,
+//! `Execution` decides what remains of a canceled run, and `Job::outlasts` whether that counts. After a signal,
 //! the scheduler abandons a run that is still being checked or explained.
 
 mod environment;

@@ -150,9 +150,11 @@ fn run_in_real_time(
 /// Prints the results of the session's run, and returns the exit code.
 fn conclude(run: &Run, reporting: &Reporting) -> u8 {
     print_run(run, reporting.output());
-    match run.abort_cause() {
-        Some(_) => super::EXIT_CRASH,
-        None => RunResult::of(run).reported_verdict().exit_code(),
+    let result = RunResult::of(run);
+    if run.abort_cause().is_some() || result.is_harness_error() {
+        super::EXIT_CRASH
+    } else {
+        result.reported_verdict().exit_code()
     }
 }
 

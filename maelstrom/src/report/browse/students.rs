@@ -154,7 +154,10 @@ impl<'a> Attempt<'a> {
 /// some, so the assessments that were stored with them count too. Those may be of another test with the same options.
 fn assess(result: SuiteResult, runs: &[&ListedRun]) -> Assessment {
     let stored = Vec::from_iter(runs.iter().flat_map(|run| &run.stored.assessments));
-    let worst_runs = stored.iter().filter_map(|stored| stored.worst_run());
+    let worst_runs = stored
+        .iter()
+        .filter(|stored| stored.status != SuiteStatus::Inconclusive)
+        .filter_map(|stored| stored.worst_run());
     let mut with_worst = result.clone();
     with_worst.runs = worst_runs.flat_map(|worst| worst.runs).collect();
     let reason_of = |stored: &StoredAssessment| stored.reasons.join("; ");

@@ -71,7 +71,10 @@ impl RunResult {
 
     /// Creates the result of a run that could not be performed.
     pub(crate) fn of_error(cause: AbortCause, error: &anyhow::Error) -> RunResult {
-        let observations = Observations::of_abort(cause, format!("{error:#}"));
+        let observations = Observations {
+            breach: error.downcast_ref().cloned(),
+            ..Observations::of_abort(cause, format!("{error:#}"))
+        };
         RunResult::new(observations, Vec::new(), None)
     }
 

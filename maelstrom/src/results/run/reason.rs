@@ -89,10 +89,13 @@ impl RunResult {
 
     /// Returns whether the run's [reason](RunResult::reason) states `warning`, or the cause of which it is a symptom.
     pub(crate) fn reason_covers(&self, warning: &Warning) -> bool {
-        // Whatever the nodes did may follow from what the harness did to them.
+        // A stall or a crash may follow from what the harness did to the nodes.
         let is_spoiled =
             self.ending.blames_harness() && self.observations.abort != Some(AbortCause::Harness);
-        if is_spoiled || self.evidence.covered_warnings.contains(&warning.kind) {
+        let is_own_bug = warning.kind.proves_bug()
+            && warning.kind.recovery_status().is_none()
+            && warning.kind != WarningKind::AbortedCheck;
+        if (is_spoiled && !is_own_bug) || self.evidence.covered_warnings.contains(&warning.kind) {
             return true;
         }
         if self.has_bug() && self.is_covered_by_breach(warning) {

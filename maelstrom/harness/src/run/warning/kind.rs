@@ -276,8 +276,7 @@ warning_kinds! {
     DirtyWrite => Proof("dirty-write", "run with dirty writes", "runs with dirty writes"),
     /// The disk of the nodes' data directories was full, so the run says nothing about the nodes.
     FullDisk => Note("full-disk", "full disk", "full disks"),
-    /// A node that Maelstrom ignored for answering a request which Maelstrom had kept during a kill or a pause, until
-    /// after its client had closed.
+    /// A node that Maelstrom ignored for answering a request whose client had timed out during a kill or a pause.
     MutedNode => Note("muted-node", "node that Maelstrom muted", "nodes that Maelstrom muted"),
 }
 
@@ -324,7 +323,7 @@ impl WarningKind {
 
     /// Returns whether a warning of this kind reports a failure of the harness. Whatever else went wrong in the run may
     /// follow from it.
-    pub(crate) fn blames_harness(self) -> bool {
+    pub fn blames_harness(self) -> bool {
         matches!(
             self,
             WarningKind::LostStartRace | WarningKind::FullDisk | WarningKind::MutedNode

@@ -227,10 +227,6 @@ impl Run {
         match self.store(Path::new(&root), self.metadata(Some(command)), None) {
             Ok(results_path) => {
                 let run_dir = results_path.parent().unwrap_or(&results_path).display();
-                // `eddy analyze` checks the history, which does not show why a run was aborted.
-                if self.failure().is_some() {
-                    return format!("its files: {run_dir}");
-                }
                 format!("its page: `eddy analyze {run_dir} --report {run_dir}` draws it")
             }
             Err(error) => format!("its page: not written: {error:#}"),

@@ -141,9 +141,10 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
             let (kind, mut first) = match late_endpoint {
                 Some(dest) => (WarningKind::LostStartRace, describe_start_race(node, dest)),
                 None => {
+                    // A node that forwards a request also waits for the outage of another node.
                     let was_delayed = outages
-                        .get(node)
-                        .is_some_and(|outage| outage.delays_reply_at(&previous_line));
+                        .values()
+                        .any(|outage| outage.delays_reply_at(&previous_line));
                     let kind = match kind_of_error(error) {
                         WarningKind::ReplyToGoneClient if was_delayed => WarningKind::MutedNode,
                         kind => kind,
@@ -190,8 +191,8 @@ fn describe_error(node: &str, since: Option<Duration>, kind: WarningKind, error:
         format!("because {node} replied to {client} after that client had timed out or closed")
     } else if kind == WarningKind::MutedNode {
         format!(
-            "because {node} answered a request that Maelstrom had kept while {node} was killed or paused, and whose \
-             client had timed out. A correct node does that too. Test these faults on Eddy instead"
+            "because {node} answered a request whose client had timed out during a kill or pause. A correct node does \
+             that too. Test these faults on Eddy instead"
         )
     } else if kind == WarningKind::RepeatedInitOk {
         format!("because {node} sent a second or a late init_ok")
@@ -326,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn late_reply_is_maelstroms_fault_only_just_after_the_nodes_own_outage() {
+    fn late_reply_is_maelstroms_fault_only_just_after_an_outage() {
         use WarningKind::{MalformedLine, MutedNode, ReplyToGoneClient};
         let late_reply =
             "java.lang.AssertionError: Assert failed: Invalid dest for message {:dest \"c9\"}";
@@ -338,12 +339,7 @@ mod tests {
         for (events, error_s, error, expected) in [
             (&[paused, resumed][..], 14, late_reply, Some(MutedNode)),
             (&[paused, resumed], 16, late_reply, Some(ReplyToGoneClient)),
-            (
-                &[other_paused, resumed],
-                11,
-                late_reply,
-                Some(ReplyToGoneClient),
-            ),
+            (&[other_paused, resumed], 11, late_reply, Some(MutedNode)),
             (&[killed, starting], 11, late_reply, Some(MutedNode)),
             (&[starting], 11, late_reply, Some(ReplyToGoneClient)),
             (&[killed], 11, half_line, None),
