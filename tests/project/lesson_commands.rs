@@ -249,8 +249,8 @@ pub(crate) fn seed_count(line: &str) -> u64 {
             .map(|name| number_after(name, &options).unwrap());
         match rate * seconds {
             ..=500 => 10,
-            operations @ ..=5000 if operations * nodes <= 10_000 => 10,
-            ..=5000 => 3,
+            operations @ 501..=5000 if operations * nodes <= 10_000 => 10,
+            501..=5000 => 3,
             _ => 2,
         }
     };

@@ -166,7 +166,7 @@ fn warning_to_json(warning: &Warning) -> Json {
         "count": warning.count,
         "first": warning.first,
     });
-    if warning.subject != Subject::default() {
+    if *warning.subject != Subject::default() {
         json["subject"] = json!(warning.subject);
     }
     json

@@ -212,7 +212,7 @@ impl Consensus {
             node: None,
             count: contested_terms.count() as u64,
             first: format!("{a} and {b} both reported that they lead term {term}"),
-            subject: subject_of(&reports, nodes),
+            subject: Box::new(subject_of(&reports, nodes)),
         };
         Some(Conflict { warning, reports })
     }

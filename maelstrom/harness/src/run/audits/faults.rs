@@ -2,7 +2,7 @@
 //! *untested*, because the run does not show whether the nodes tolerate it.
 
 use crate::run::observer::{Event, Observer};
-use crate::run::warning::{Subject, Warning, WarningKind, format_seconds};
+use crate::run::warning::{Warning, WarningKind, format_seconds};
 use crate::run::workload::{Audit, CompletedRun};
 
 #[derive(Default)]
@@ -54,6 +54,6 @@ fn describe_untested(run: &CompletedRun<'_>, name: &str) -> Option<Warning> {
              seed, or a shorter --nemesis-interval",
             format_seconds(first.from)
         ),
-        subject: Subject::default(),
+        subject: Box::default(),
     })
 }

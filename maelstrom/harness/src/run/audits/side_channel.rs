@@ -248,7 +248,7 @@ impl SideChannels {
                 format_seconds(write.time),
                 write.index,
             ),
-            subject: Subject::of_operations([read, write]),
+            subject: Box::new(Subject::of_operations([read, write])),
         })
     }
 }

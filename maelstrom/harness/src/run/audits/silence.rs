@@ -20,7 +20,7 @@ impl Audit for SilentNodes {
                     node: Some(node.clone()),
                     count: 1,
                     first: silence.describe(node),
-                    subject: Subject::default().with_times(silence.since),
+                    subject: Box::new(Subject::default().with_times(silence.since)),
                 }
             })
             .collect()

@@ -3,9 +3,6 @@
 
 use std::assert_matches;
 use std::path::Path;
-use std::time::Duration;
-
-use serde_json::json;
 
 use super::*;
 use crate::run::check::{self, Availability};

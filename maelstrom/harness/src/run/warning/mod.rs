@@ -32,7 +32,7 @@ pub struct Warning {
     /// A description of the first occurrence, in one or two sentences.
     pub first: String,
     /// What that description is about. It is empty in a warning that release 0.3.0 or earlier stored.
-    pub subject: Subject,
+    pub subject: Box<Subject>,
 }
 
 impl Warning {
@@ -43,7 +43,7 @@ impl Warning {
             node: None,
             count,
             first,
-            subject: Subject::default(),
+            subject: Box::default(),
         }
     }
 
@@ -57,7 +57,10 @@ impl Warning {
 
     /// Says what the first occurrence is about.
     pub(crate) fn about(self, subject: Subject) -> Warning {
-        Warning { subject, ..self }
+        Warning {
+            subject: Box::new(subject),
+            ..self
+        }
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) fn subject_of_headline(results: &Results, warnings: &[Warning]) -> Su
     .flatten();
     let first = subjects
         .next()
-        .or_else(|| Some(&warning_with_operation(warnings)?.subject));
+        .or_else(|| Some(&*warning_with_operation(warnings)?.subject));
     let mut subject = first.cloned().unwrap_or_default();
     for other in subjects {
         subject.include(other);

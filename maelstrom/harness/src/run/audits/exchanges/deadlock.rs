@@ -124,8 +124,10 @@ impl WaitForGraph {
             node: None,
             count: 1,
             first: descriptions.collect::<Vec<_>>().join(", and "),
-            subject: Subject::of_nodes(cycle.iter().map(|&[_, to]| &run.settings.nodes[to]))
-                .with_times(cycle.iter().map(|link| waits[link].delivered_at)),
+            subject: Box::new(
+                Subject::of_nodes(cycle.iter().map(|&[_, to]| &run.settings.nodes[to]))
+                    .with_times(cycle.iter().map(|link| waits[link].delivered_at)),
+            ),
         })
     }
 }

@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use super::{IdField, Link, MSG_ID, has_field};
 use crate::cluster::net::Body;
 use crate::cluster::trace::scalars;
-use crate::run::warning::{Subject, Warning, WarningKind, format_seconds, short_excerpt};
+use crate::run::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::run::workload::CompletedRun;
 
 /// A message must be delivered at least this many times to count as an endless retry. Two or three deliveries are
@@ -215,7 +215,7 @@ fn describe_retries(sender: &str, receiver: &str, retries: &[&Deliveries]) -> Op
             format_seconds(oldest.first_at),
             format_seconds(oldest.last_at)
         ),
-        subject: Subject::default(),
+        subject: Box::default(),
     })
 }
 

@@ -279,10 +279,12 @@ impl Audit for LostCommits {
                     node: Some(nodes[node].clone()),
                     count: *count,
                     first: first.describe(&nodes[node]),
-                    subject: Subject::default()
-                        .with_key(&first.key.as_str().into())
-                        .with_times(first.commit.acknowledged_at)
-                        .with_times([first.at]),
+                    subject: Box::new(
+                        Subject::default()
+                            .with_key(&first.key.as_str().into())
+                            .with_times(first.commit.acknowledged_at)
+                            .with_times([first.at]),
+                    ),
                 });
             }
         }

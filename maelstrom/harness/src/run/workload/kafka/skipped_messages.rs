@@ -179,7 +179,9 @@ impl<'a> Skip<'a> {
                 self.offset,
                 run.cite(self.send)
             ),
-            subject: Subject::of_operations([self.poll, self.send]).with_key(&self.key.into()),
+            subject: Box::new(
+                Subject::of_operations([self.poll, self.send]).with_key(&self.key.into()),
+            ),
         }
     }
 }

@@ -198,9 +198,11 @@ impl Listing {
                 self.key,
                 format_seconds(self.at)
             ),
-            subject: Subject::default()
-                .with_key(&self.key.as_str().into())
-                .with_times([self.at]),
+            subject: Box::new(
+                Subject::default()
+                    .with_key(&self.key.as_str().into())
+                    .with_times([self.at]),
+            ),
         }
     }
 }
