@@ -40,7 +40,7 @@ fn table_ends_with_the_factor_to_apply() {
                                   reply ms       stable ms
           timers      msgs/op  median  max  median     max  bytes/op  worst of  3d  3e
         → ×0.4          27.50     0.2  0.4     300     500         –    3 runs  ✓   ✗
-          ×0.5          22.00     0.2  0.4     350     600         –     1 run  ✓   ✗
+          ×0.5          22.00     0.2  0.4     350     600         –     1 run  ✗   ✗
           ×1            11.00     0.2  0.4     600    1100         –     1 run  ✗   ✓
           ×2             5.50     0.2  0.4    1100    2100         –     1 run  ✗   ✗
           ×4            fails
@@ -93,8 +93,8 @@ fn each_kind_of_program_gets_its_answer() {
         (limit 600).
         Timeouts scale too. To vary only one interval, use --parameter.
 
-        None of the factors from 0.5 to 4 meets 3d. Those that are fast enough send too many messages. The
-        closest is ×0.6: the maximum latency is 700 ms (limit 600).
+        None of the factors from 0.5 to 4 meets 3d. Shorter timers would send too many messages. The closest
+        is ×0.6: the median latency is 400 ms (limit 400) and the maximum latency is 700 ms (limit 600).
         Timeouts scale too, which may explain the jump in messages at ×0.5. To vary only one interval, use
         --parameter.
 

@@ -113,7 +113,7 @@ impl Example {
     }
 }
 
-/// Returns a run whose metrics equal their targets, or else have several digits.
+/// Returns a run whose metrics just meet their targets, or else have several digits.
 fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
     let mut values = vec![("msgs_per_op", 11.5), ("median", 1234.0), ("max", 4321.0)];
     let connected_max = if suite.is_beside_hardened {
@@ -144,7 +144,10 @@ fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
             Metric::P99 => "p99",
             _ => metric.name().trim_end_matches(" ms"),
         };
-        values.push((key, target));
+        let is_missed = suite
+            .limit(metric)
+            .is_some_and(|limit| !limit.allows(target));
+        values.push((key, if is_missed { target - 1.0 } else { target }));
     }
     values.extend(msgs_per_op.map(|value| ("msgs_per_op", value)));
     let run = SuiteResult::example(&suite.name, &[&values]).runs.remove(0);
@@ -215,9 +218,9 @@ fn fullest_screen_keeps_what_explains_the_table() {
         3a  1 node                       0.00    1234    4321      0.00    1234    4321
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*†       11.50     567    8765     11.50     567    1357
-        3d  25 nodes, 100 ms per hop     1.25     400     600      1.25     400     600
+        3d  25 nodes, 100 ms per hop     1.25     399     599      1.25     399     599
             Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
-        3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
+        3e  25 nodes, 100 ms per hop     0.50     999    1999      0.50     999    1999
             Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*†            4.00     567    8765      4.00    1000    3000
@@ -285,9 +288,9 @@ fn solutions_are_side_by_side_with_the_limits() {
         3a  1 node                       0.00    1234    4321      0.00    1234    4321
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*        11.50     567    8765     11.50     567    1357
-        3d  25 nodes, 100 ms per hop     1.25     400     600      1.00     400     600
+        3d  25 nodes, 100 ms per hop     1.25     399     599      1.00     399     599
             Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
-        3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
+        3e  25 nodes, 100 ms per hop     0.50     999    1999      0.50     999    1999
             Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*             4.00     567    8765      4.00    1000    3000
@@ -298,7 +301,7 @@ fn solutions_are_side_by_side_with_the_limits() {
         In 3e, hardened runs with --profile frugal.
         Both solutions solved all 5 challenges and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.00 msgs/op (simple: 1.25) and 123 bytes/op (123), at a
-        median stable latency of 400 ms (400). In 3c, its max was 1357 ms (8765).
+        median stable latency of 399 ms (399). In 3c, its max was 1357 ms (8765).
         Read:      challenges/broadcast/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 3 --bin ./node
     "#]]
@@ -324,11 +327,11 @@ fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
         3a  1 node                       0.00    1234    4321        0.00    1234    4321  solved
         3b  5 nodes                     11.50    1234    4321       11.50    1234    4321  solved
         3c  5 nodes, partitions*        11.50     567    8765       11.50     567    1357  solved
-        3d  25 nodes, 100 ms per hop     1.25     400     600      ✗ 1.30     400     600  MISSED GOAL
+        3d  25 nodes, 100 ms per hop     1.25     399     599      ✗ 1.30     399     599  MISSED GOAL
             Fly.io's limit               < 30   < 400   < 600        < 30   < 400   < 600
           The hardened solution, in simulation:
             msgs/op is 1.30, above our goal of 1.25
-        3e  25 nodes, 100 ms per hop  ✗ 25.00    1000    2000        0.50    1000    2000  NOT SOLVED
+        3e  25 nodes, 100 ms per hop  ✗ 25.00     999    1999        0.50     999    1999  NOT SOLVED
             Fly.io's limit               < 20  < 1000  < 2000        < 20  < 1000  < 2000
           The simple solution, in simulation:
             msgs/op is 25.00, above Fly.io's limit of 20
@@ -359,12 +362,12 @@ fn goal_that_is_missed_in_real_time_is_left_to_the_details() {
         broadcast: values sent to one node must become readable at all nodes
         on Maelstrom                   simple      stable ms    hardened      stable ms
         test                          msgs/op  median    max     msgs/op  median    max  result
-        3d  25 nodes, 100 ms per hop     1.20     400    600        1.50     400    600  solved
+        3d  25 nodes, 100 ms per hop     1.20     399    599        1.50     399    599  solved
             Fly.io's limit               < 30   < 400  < 600        < 30   < 400  < 600
 
         Both solutions solved broadcast-3d.
         In 3d, hardened sent 1.50 msgs/op (simple: 1.20) and 123 bytes/op (123), at a median stable latency
-        of 400 ms (400). It is built to survive a stopped hub."#]]
+        of 399 ms (399). It is built to survive a stopped hub."#]]
     .assert_eq(&to_text(&example.jobs, &example.results, 100, false));
 }
 
@@ -417,9 +420,9 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         3a  1 node                       0.00    1234    4321      0.00    1234    4321
         3b  5 nodes                     11.50    1234    4321     11.50    1234    4321
         3c  5 nodes, partitions*†       11.50     567    8765     11.50     567    1357
-        3d  25 nodes, 100 ms per hop     1.25     400     600      1.25     400     600
+        3d  25 nodes, 100 ms per hop     1.25     399     599      1.25     399     599
             Fly.io's limit               < 30   < 400   < 600      < 30   < 400   < 600
-        3e  25 nodes, 100 ms per hop     0.50    1000    2000      0.50    1000    2000
+        3e  25 nodes, 100 ms per hop     0.50     999    1999      0.50     999    1999
             Fly.io's limit               < 20  < 1000  < 2000      < 20  < 1000  < 2000
         broadcast-swift                                           12.50     100     125
         broadcast-partition*†            4.00     567    8765      4.00    1000    3000
@@ -431,7 +434,7 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         In 3e, hardened runs with --profile frugal.
         Both solutions solved all 5 challenges and 3 harder tests, and hardened 1 more.
         In 3d, hardened sent 1.25 msgs/op (simple: 1.25) and 123 bytes/op (123), at a
-        median stable latency of 400 ms (400). In broadcast-pause, its max was 2000 ms
+        median stable latency of 399 ms (399). In broadcast-pause, its max was 2000 ms
         (8765).
         Read:      challenges/broadcast/README.md and src/simple.rs beside it
         Your node: target/release/eddy test 3 --bin ./node
