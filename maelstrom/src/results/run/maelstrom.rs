@@ -17,6 +17,7 @@ impl RunResult {
             // What Eddy finds in the history may be the cause, such as offsets that exhaust Maelstrom's memory.
             self.evidence.aside = results
                 .main_reason()
+                .filter(|_| !run.history().is_empty())
                 .map(|reason| format!("Eddy's own check reports: {reason}"));
             self.warnings = eddy.warnings;
             return self;
