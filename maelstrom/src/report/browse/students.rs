@@ -161,12 +161,12 @@ fn assess(result: SuiteResult, runs: &[&ListedRun]) -> Assessment {
     let mut with_worst = result.clone();
     with_worst.runs = worst_runs.flat_map(|worst| worst.runs).collect();
     let reason_of = |stored: &StoredAssessment| stored.reasons.join("; ");
+    if let Some(failed) = stored.iter().find(|stored| stored.has_found_bug()) {
+        return Assessment::NotSolved(reason_of(failed));
+    }
     let assessment = result.assessment();
     if let Assessment::NotSolved(_) = assessment {
         return assessment;
-    }
-    if let Some(failed) = stored.iter().find(|stored| stored.has_found_bug()) {
-        return Assessment::NotSolved(reason_of(failed));
     }
     if !with_worst.runs.is_empty()
         && let missed @ Assessment::NotSolved(_) = with_worst.assessment()
