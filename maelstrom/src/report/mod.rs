@@ -111,7 +111,8 @@ fn write_files(
     warnings: &mut Vec<String>,
 ) -> [Option<String>; 3] {
     let messages = trace.messages.as_ref();
-    let (workload, history) = (run.decoder(), run.history());
+    let workload = run.decoder();
+    let history = run.history();
     let inputs = PageInputs {
         run,
         faults: fault_intervals(history),

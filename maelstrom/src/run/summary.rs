@@ -336,7 +336,10 @@ impl<'a> ConsoleSummary<'a> {
 
     /// Returns the [`bug_notice`], unless Maelstrom has checked the run and reached another verdict than Eddy's checkers.
     fn bug_notice(&self) -> Option<String> {
-        bug_notice(&self.result).filter(|_| self.run.disagreement().is_none())
+        if self.run.disagreement().is_some() {
+            return None;
+        }
+        bug_notice(&self.result)
     }
 
     /// Returns the sentence above the exchange: Eddy's diagnosis, or else the warning whose operations the exchange shows.

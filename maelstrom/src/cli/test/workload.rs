@@ -64,10 +64,12 @@ pub(super) fn run(
         }
     }
     // Runs that are shown end with the first one that does not pass, whose last line the exit code must match.
-    Ok(match result.runs.last().filter(|_| !has_seeds) {
-        Some(last) if last.is_cut_short() => EXIT_CRASH,
-        Some(last) => maelstrom_exit_code(slice::from_ref(last), result.is_interrupted),
-        None => maelstrom_exit_code(&result.runs, result.is_interrupted),
+    Ok(match result.runs.last() {
+        Some(last) if !has_seeds && last.is_cut_short() => EXIT_CRASH,
+        Some(last) if !has_seeds => {
+            maelstrom_exit_code(slice::from_ref(last), result.is_interrupted)
+        }
+        _ => maelstrom_exit_code(&result.runs, result.is_interrupted),
     })
 }
 

@@ -51,7 +51,9 @@ pub(crate) struct Evidence {
 impl Evidence {
     /// Collects the evidence of a run.
     pub(super) fn of(run: &Run, slowest_value: Option<SlowestValue>) -> Evidence {
-        let (results, warnings, stacks) = (run.results(), run.warnings(), run.stacks());
+        let results = run.results();
+        let warnings = run.warnings();
+        let stacks = run.stacks();
         let stall = results.stall_diagnosis();
         let cause_name = results
             .diagnosis()

@@ -241,8 +241,9 @@ fn analyze_and_report(
         (None, _) => History::default(),
     };
     let stored = StoredRun::as_stored(run, &history);
-    let Some(result) = stored.result.filter(|_| !stored.is_interrupted) else {
-        return Err(transcript.unfinished_run_error());
+    let result = match stored.result {
+        Some(result) if !stored.is_interrupted => result,
+        _ => return Err(transcript.unfinished_run_error()),
     };
     let settings = match &stored.record {
         Some(record) => record.settings(&*spec.workload),

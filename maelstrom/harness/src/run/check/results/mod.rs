@@ -375,7 +375,10 @@ impl Results {
 
     /// Returns the headline of the breach, unless the history is valid or the report of an abort has it already.
     fn breach_of_verdict(&self) -> Option<String> {
-        let breach = self.breach().filter(|_| self.abort.is_none())?;
+        if self.abort.is_some() {
+            return None;
+        }
+        let breach = self.breach()?;
         (self.verdict() != Verdict::Valid).then(|| breach.headline.clone())
     }
 

@@ -335,7 +335,8 @@ mod tests {
         let paused = ":nemesis\t:info\t:pause\t{\"n1\" :paused}";
         let other_paused = ":nemesis\t:info\t:pause\t{\"n10\" :paused}";
         let resumed = ":nemesis\t:info\t:resume\t{\"n1\" :resumed, \"n10\" :resumed}";
-        let (killed, starting) = ("maelstrom.db: Killing n1", "maelstrom.db: Setting up n1");
+        let killed = "maelstrom.db: Killing n1";
+        let starting = "maelstrom.db: Setting up n1";
         for (events, error_s, error, expected) in [
             (&[paused, resumed][..], 14, late_reply, Some(MutedNode)),
             (&[paused, resumed], 16, late_reply, Some(ReplyToGoneClient)),
