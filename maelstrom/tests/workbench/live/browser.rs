@@ -131,6 +131,13 @@ impl Browser {
         );
     }
 
+    /// Sets the size of the screen, in CSS pixels.
+    pub(crate) fn resize(&mut self, width: u32, height: u32) {
+        let params =
+            json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
+        self.call("Emulation.setDeviceMetricsOverride", params);
+    }
+
     /// Opens an additional tab. The other methods keep acting on the original page.
     pub(super) fn open_tab(&mut self, address: &str) {
         let session = std::mem::take(&mut self.session);
