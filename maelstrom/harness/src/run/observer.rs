@@ -77,6 +77,13 @@ pub enum Event<'a> {
     Delivered(Transit<'a>),
     /// A node was killed or exited, and lost its memory.
     NodeDown(usize),
+    /// A node exited by itself. Either the run aborts next, or it records the exit as a kill.
+    NodeExited {
+        /// The node.
+        node: usize,
+        /// The exit status and the node's last output, as the console shows them.
+        report: &'a str,
+    },
     /// A node reported its state on stderr.
     StateReported {
         /// The time of the report.

@@ -10,6 +10,7 @@ use crate::cluster::nemesis::{Moves, Nemesis};
 use crate::cluster::net::{Faults, InFlight, Latency, MessageLog, Net, Recording};
 use crate::cluster::service::ServiceOptions;
 use crate::cluster::steering::Steering;
+use crate::history::History;
 use crate::run::check::PassRules;
 use crate::run::runner::Config;
 use crate::run::workload::{AnyWorkload, Settings};
@@ -18,6 +19,9 @@ use crate::tools::seed::Seed;
 
 /// The default time that a node may take to reply to `init`.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A function that wraps a workload's generator. The history is empty unless the run resumes an earlier one.
+type AdaptLoad = fn(Box<dyn Generator>, &AnyWorkload, &History) -> Box<dyn Generator>;
 
 /// The configuration of a run.
 pub struct Plan {
@@ -61,6 +65,8 @@ pub struct Plan {
     /// The source of commands that control the run while it is in progress. The source may be an interactive user or a
     /// list of timed commands. With `None`, the run accepts no commands.
     pub steering: Option<Box<dyn Steering>>,
+    /// Adapts the generator of the load phase if the run accepts commands.
+    pub adapt_steered_load: AdaptLoad,
     /// The options of the built-in services, such as `lin-kv`.
     pub services: ServiceOptions,
     /// The run's main seed, from which its random choices are derived.
@@ -111,6 +117,7 @@ impl Plan {
             adversary_seed: seed,
             prefix: None,
             steering: None,
+            adapt_steered_load: |generator, _, _| generator,
             services: ServiceOptions::default(),
             seed,
             recording: Recording::First(0),

@@ -190,6 +190,7 @@ impl Runner<'_> {
 
     /// Handles a node that exited by itself. `report` describes the exit.
     pub(super) fn handle_exit(&mut self, node: usize, report: &str) -> Result<()> {
+        self.observers.notify(Event::NodeExited { node, report });
         if !self.nodes.may_fail {
             return Err(self.exit_error(node, report));
         }

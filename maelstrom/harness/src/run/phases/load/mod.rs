@@ -53,7 +53,10 @@ pub(super) async fn run(
 ) -> Result<()> {
     let has_traffic = plan.settings.rate > 0.0 || commands.is_some();
     let generator = match &commands {
-        Some(commands) => commands.with_rate_control(generator),
+        Some(commands) => {
+            let generator = commands.with_rate_control(generator);
+            (plan.adapt_steered_load)(generator, &plan.workload, &runner.history)
+        }
         None if has_traffic => generator,
         // The adversary may still perform operations. The workload's generator keeps observing them, because the final
         // reads may depend on them.
