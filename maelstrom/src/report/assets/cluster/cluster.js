@@ -12,7 +12,7 @@ import { Children, set, svg } from './dom.js';
 import { arrange, EMPTY } from './layout.js';
 import { Pointer } from './pointer.js';
 import { pathOf, route } from './routes.js';
-import { isCut } from './sides.js';
+import { isCut, sides } from './sides.js';
 import { Spots } from './spots.js';
 import { Traffic } from './traffic.js';
 
@@ -178,13 +178,14 @@ export class Cluster {
   /** @param {Fault[]} faults */
   drawLinks(faults) {
     const { recording, places, spotIds } = this;
-    const isApart = this.layout.walls.length > 0;
+    const groups = this.layout.walls.length ? sides(recording.named('node'), faults) : [];
     set(this.links.parent, { class: recording.links.size > DENSE ? 'links dense' : 'links' });
     for (const { a, b } of recording.links.values()) {
       const [from, to] = [places.get(spotIds.get(a) ?? ''), places.get(spotIds.get(b) ?? '')];
       if (!from || !to || from === to) continue;
       const cut = isCut(faults, a, b) || isCut(faults, b, a);
-      if (cut && isApart) continue;
+      // A wall stands for the cuts between its two sides.
+      if (cut && groups.some((group) => group.includes(a) !== group.includes(b))) continue;
       const link = this.links.get(`${from.id} ${to.id}`, () => svg('g', { 'data-a': from.id, 'data-b': to.id },
         svg('path', { class: 'reach' }), svg('path', { class: 'line' })));
       const d = pathOf(route(from, to, places.values()));

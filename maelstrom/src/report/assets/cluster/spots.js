@@ -127,13 +127,13 @@ export class Spots {
 }
 
 /**
- * Returns `killed` or `paused` if a fault has stopped the node, and '' otherwise.
+ * Returns `crashed`, `killed` or `paused` if the node has stopped, and '' otherwise.
  * @param {string} node
  * @param {Fault[]} faults
  */
 export function stopOf(node, faults) {
   const hits = faults.filter((fault) => fault.nodes.includes(node)).map((fault) => fault.name);
-  return hits.includes('kill') ? 'killed' : hits.includes('pause') ? 'paused' : '';
+  return hits.includes('crash') ? 'crashed' : hits.includes('kill') ? 'killed' : hits.includes('pause') ? 'paused' : '';
 }
 
 /**
