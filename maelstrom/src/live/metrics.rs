@@ -8,10 +8,10 @@ use serde_json::{Value as Json, json};
 use crate::history::{Kind, quantile};
 
 /// The window over which the operation rate is computed.
-const RATE_WINDOW: Duration = Duration::from_secs(2);
+pub(super) const RATE_WINDOW: Duration = Duration::from_secs(2);
 
 /// The window for two metrics: the latency quantiles, and the number of messages per operation.
-const LATENCY_AND_MESSAGE_WINDOW: Duration = Duration::from_secs(10);
+pub(super) const LATENCY_AND_MESSAGE_WINDOW: Duration = Duration::from_secs(10);
 
 /// Messages are counted in time buckets of this length, instead of being stored one by one.
 const MESSAGE_BUCKET_LENGTH: Duration = Duration::from_millis(100);

@@ -11,7 +11,9 @@
 //! ```
 
 mod balancer;
+mod exchanges;
 mod faults;
+mod form;
 mod guard;
 mod metrics;
 mod page;
@@ -24,7 +26,7 @@ mod updates;
 mod verdict;
 
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::thread;
 use std::time::Duration;
@@ -32,6 +34,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::Value as Json;
 
+pub(crate) use form::LiveSteering;
 pub use simulated::play;
 pub(crate) use simulated::{
     PageData, RunParameters, RunRequest, serve_cluster_page, serve_simulation,
@@ -40,8 +43,9 @@ pub(crate) use updates::Reporter;
 
 use self::updates::now;
 use crate::http::Server;
-use crate::steering::{InteractiveSteering, IssuedCommand};
+use crate::spec::TestSpec;
 use crate::workload::{AnyWorkload, Settings};
+use form::Senders;
 use guard::Guard;
 use state::State;
 use stream::Stream;
@@ -52,13 +56,18 @@ const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum time to wait for the open browser pages to receive the final update.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Message bodies and operation values are shortened to this many characters before they are sent to the page.
+const MAX_TEXT_CHARS: usize = 1000;
+
 /// The server's view of a live cluster.
 pub(crate) struct Live {
     workload: AnyWorkload,
     settings: Settings,
     /// Rejects requests that lack the cluster's secret token.
     guard: Guard,
-    commands: Sender<IssuedCommand>,
+    /// Whether a nemesis injects faults beside those of the user.
+    has_nemesis: bool,
+    commands: Senders,
     /// The handle through which the run queues its updates for the server.
     pub reporter: Reporter,
     /// The run's output directory, and a function that wakes the run. Both are set when the run starts.
@@ -72,27 +81,28 @@ pub(crate) struct Live {
 type WakeFn = Box<dyn Fn() + Send + Sync>;
 
 impl Live {
-    /// Starts the server on localhost. Returns the cluster, and the `InteractiveSteering` that delivers the user's
+    /// Starts the server on localhost. Returns the cluster, and the source that delivers the user's
     /// commands to the run.
     ///
     /// # Errors
     ///
     /// Returns an error if the port is in use.
-    pub(crate) fn start(
-        workload: &AnyWorkload,
-        settings: &Settings,
-        port: u16,
-    ) -> Result<(Arc<Live>, InteractiveSteering)> {
+    pub(crate) fn start(spec: &TestSpec, port: u16) -> Result<(Arc<Live>, LiveSteering)> {
+        let TestSpec {
+            workload, settings, ..
+        } = spec;
         let server = Server::listen("127.0.0.1", port)?;
-        let (commands, command_source) = InteractiveSteering::new();
+        let reporter = Reporter::new(workload);
+        let (commands, command_source) = LiveSteering::new(reporter.clone());
         let live = Arc::new(Live {
             workload: workload.clone(),
             settings: settings.clone(),
             guard: Guard::new(server.address()),
+            has_nemesis: !spec.config.faults().is_empty(),
             commands,
-            reporter: Reporter::default(),
+            reporter,
             run: OnceLock::new(),
-            state: Mutex::new(State::new(workload.clone(), settings.clone(), now())),
+            state: Mutex::new(State::new(workload.clone(), settings.clone())),
             stream: Arc::default(),
         });
         // These threads run until the process exits.
@@ -119,9 +129,12 @@ impl Live {
         let mut state = self.state();
         state.verdict = verdict;
         state.is_over = true;
-        drop(state);
-        self.publish(self.reporter.take_updates());
+        let mut event = state.apply(self.reporter.take_updates(), now());
+        // A page that has only just opened can no longer ask for the past.
+        event["past"] = state.past();
+        self.stream.push(&event.to_string());
         self.stream.close();
+        drop(state);
         let deadline = now() + SHUTDOWN_TIMEOUT;
         while self.stream.has_readers() && now() < deadline {
             thread::sleep(TICK_INTERVAL / 10);
@@ -134,7 +147,7 @@ impl Live {
             .expect("updating the state does not panic")
     }
 
-    /// Processes the run's updates once per tick, until the process exits.
+    /// Processes the run's updates once per tick, until the run is over.
     fn process_updates(self: Arc<Live>) {
         let (operation_sender, operation_receiver) = channel();
         let live = self.clone();
@@ -153,24 +166,18 @@ impl Live {
         });
         loop {
             thread::sleep(TICK_INTERVAL);
+            // Holding the lock until the event is in the stream keeps the final event the last one.
+            let mut state = self.state();
+            if state.is_over {
+                return;
+            }
             let updates = self.reporter.take_updates();
             // Pass new operations to the checker thread. Sending fails only if that thread has died from an uncaught
             // panic.
             if !updates.operations.is_empty() {
                 let _ = operation_sender.send(updates.operations.clone());
             }
-            self.publish(updates);
-        }
-    }
-
-    /// Applies updates to the state, and publishes the changes to the connected pages.
-    fn publish(&self, updates: updates::Updates) {
-        let mut state = self.state();
-        let changes = state.apply(updates);
-        if self.stream.has_recent_readers() {
-            let event = changes.into_event(state.summary(now()));
-            drop(state);
-            self.stream.push(&event.to_string());
+            self.stream.push(&state.apply(updates, now()).to_string());
         }
     }
 }

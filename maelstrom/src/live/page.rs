@@ -1,18 +1,24 @@
 //! Renders the live page, which lets the user watch and control a running cluster. This module provides only the HTML
 //! skeleton. JavaScript modules fill in the content.
 
+use std::time::Duration;
+
 use maud::{Html, html};
 use serde_json::json;
 
 use super::Live;
+use super::metrics::{LATENCY_AND_MESSAGE_WINDOW, RATE_WINDOW};
 use crate::report::modules::{self, CLUSTER_STYLE, Module};
 use crate::report::page::render;
 
 const STYLE: &str = include_str!("assets/live.css");
 
-const MODULES: [Module; 10] = files! {
+/// The script that serves the page of a finished run after Eddy has exited.
+pub(super) const SERVICE_WORKER: &str = include_str!("assets/worker.js");
+
+const MODULES: [Module; 12] = files! {
     "assets": "live.js" "feed.js" "events.js" "orders.js" "ask.js" "rate.js" "selected.js" "happenings.js" "findings.js"
-        "clock.js";
+        "clock.js" "carried.js" "offline.js";
 };
 
 /// The clock speeds that the user can select, with their labels. A speed is the rate of the cluster's clock relative to
@@ -29,6 +35,7 @@ pub(super) fn render_page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
+        "nemesis": live.has_nemesis,
         // Whether the workload has a `load` option, as the `jobs` workload does. That option sets the request rate to a
         // fraction of the cluster's capacity.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
@@ -59,18 +66,21 @@ pub(super) fn lost_notice() -> Html {
 }
 
 fn top_bar(workload: &str) -> Html {
-    let metric = |id: &str, label: &str| html! { div { dt { (label) } dd id=(id) { "–" } } };
+    let metric = |id: &str, label: &str, window: Duration| {
+        html! { div { dt { (label) " " small { "last " (window.as_secs()) " s" } } dd id=(id) { "–" } } }
+    };
     html! {
         header {
             h1 { (workload) " " span.quiet { "live" } }
-            dl {
-                (metric("rate", "operations/s"))
-                (metric("cost", "messages/operation"))
-                (metric("median", "ms median"))
-                (metric("slowest", "ms 99 %"))
+            dl id="recent" {
+                (metric("rate", "ops/s", RATE_WINDOW))
+                (metric("cost", "msgs/op", LATENCY_AND_MESSAGE_WINDOW))
+                (metric("median", "ms median", LATENCY_AND_MESSAGE_WINDOW))
+                (metric("slowest", "ms p99", LATENCY_AND_MESSAGE_WINDOW))
             }
             a id="verdict" class="verdict running" href="#why" { "no verdict yet" }
             button id="stop" title="Heals all faults, runs the final operations and checks the history" { "End the run" }
+            p id="metrics" hidden {}
             p id="over" hidden {}
         }
     }
@@ -122,6 +132,7 @@ fn sidebar() -> Html {
                 h2 { "Verdict" }
                 p id="judged" class="quiet" {}
                 pre id="explanation" class="why" hidden {}
+                div id="crashes" {}
             }
             section id="happenings" {
                 div.row {

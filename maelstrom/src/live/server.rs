@@ -11,6 +11,9 @@
 //! | `GET /nodes/n3/log` | the end of the node's standard error |
 //! | `GET /requests` | the request types of the workload's protocol |
 //! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
+//! | `POST /form/n3` with a message body | like `POST /nodes/n3`, but refuses a value that the run has used |
+//! | `GET /past` | what the page needs if it has missed events |
+//! | `GET /worker.js` | the page's service worker |
 //!
 //! A request that belongs to the workload's protocol becomes an operation in the history. Any other request is recorded
 //! beside the faults, and the checkers do not know its effect. Eddy replaces any `msg_id`.
@@ -18,7 +21,7 @@
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::sync::Arc;
-use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
@@ -54,11 +57,16 @@ impl Site for Arc<Live> {
         let is_post = request.method() == Method::POST;
         let is_read = [Method::GET, Method::HEAD].contains(request.method());
         match segments[..] {
-            ["nodes"] | ["nodes", _] | ["commands"] if !is_post => {
+            ["nodes"] | ["nodes" | "form", _] | ["commands"] if !is_post => {
                 Response::method_not_allowed("POST")
             }
             ["nodes"] => with_json_body(body, |body| self.send_to_next_node(body)),
-            ["nodes", node] => with_json_body(body, |body| self.send_to_node(node, body)),
+            ["nodes", node] => with_json_body(body, |body| {
+                self.send_to_node(node, body, &self.commands.unchecked)
+            }),
+            ["form", node] => with_json_body(body, |body| {
+                self.send_to_node(node, body, &self.commands.form)
+            }),
             ["commands"] => with_json_body(body, |body| self.handle_command(body)),
             _ => match self.handle_get(&segments, request) {
                 Some(response) if is_read => response,
@@ -79,6 +87,8 @@ impl Live {
             [] => Response::redirect_with_slash(&self.guard.base_url()),
             [""] => Response::html(page::render_page(self)),
             ["state"] => Response::json(OK, &self.state().summary(now())),
+            ["past"] => Response::json(OK, &self.state().past()),
+            ["worker.js"] => Response::with_body("text/javascript", page::SERVICE_WORKER),
             ["requests"] => Response::json(OK, &json!(self.workload.requests())),
             ["schedule"] => Response::text(self.state().commands_as_text()),
             ["nodes", node, "log"] => self.read_log_tail(node),
@@ -88,9 +98,9 @@ impl Live {
     }
 
     /// Sends a request to a node, and returns the node's reply.
-    fn send_to_node(&self, node: &str, body: Json) -> Response {
+    fn send_to_node(&self, node: &str, body: Json, run: &Sender<IssuedCommand>) -> Response {
         let node = node.to_owned();
-        self.submit(Command::Request { node, body })
+        self.submit(Command::Request { node, body }, run)
     }
 
     /// Sends a request to the next running node in round-robin order. If that node has just stopped, `send_to_node`
@@ -99,7 +109,7 @@ impl Live {
         let nodes = &self.settings.nodes;
         let candidates = self.state().candidate_nodes(now());
         for node in candidates {
-            let response = self.send_to_node(&nodes[node], body.clone());
+            let response = self.send_to_node(&nodes[node], body.clone(), &self.commands.unchecked);
             let has_replied = match response.status() {
                 REFUSED => continue,
                 OK => true,
@@ -116,39 +126,57 @@ impl Live {
 
     fn handle_command(&self, body: Json) -> Response {
         match serde_json::from_value(body) {
-            Ok(command) => self.submit(command),
+            Ok(command) => self.submit(command, &self.commands.unchecked),
             Err(error) => Response::json_error(400, &format!("This is not a command: {error}")),
         }
     }
 
     /// Submits a command to the run, and returns the command's outcome.
-    fn submit(&self, command: Command) -> Response {
+    fn submit(&self, command: Command, run: &Sender<IssuedCommand>) -> Response {
         if let Err(reason) = command.validate(&self.settings.nodes) {
             return Response::json_error(400, &reason);
         }
+        let exchange = match &command {
+            Command::Request { node, body } => Some(self.state().exchanges.begin(node, body)),
+            _ => None,
+        };
+        let (status, body) = self.execute(command, run);
+        if let Some(id) = exchange {
+            let exchanges = &mut self.state().exchanges;
+            match status {
+                OK | TIMED_OUT => exchanges.complete(id, &body),
+                _ => exchanges.cancel(id),
+            }
+        }
+        Response::json(status, &body)
+    }
+
+    /// Waits for the run to execute a valid command, and returns the status and the body of the response.
+    fn execute(&self, command: Command, run: &Sender<IssuedCommand>) -> (u16, Json) {
         let (response_sender, response_receiver) = channel();
         // Sending fails if the run no longer accepts commands. That drops `response_sender`, so `recv_timeout` below
         // reports the failure.
-        let _ = self.commands.send(IssuedCommand {
+        let _ = run.send(IssuedCommand {
             command,
             answer_to: Some(response_sender),
         });
         if let Some((_, wake)) = self.run.get() {
             wake();
         }
+        let error = |status, reason: &str| (status, json!({ "error": reason }));
         match response_receiver.recv_timeout(RESPONSE_TIMEOUT) {
-            Ok(steering::Response::Done) => Response::json(OK, &json!({ "done": true })),
-            Ok(steering::Response::Reply(body)) => Response::json(OK, &body),
-            Ok(steering::Response::Refused(reason)) => Response::json_error(REFUSED, &reason),
-            Ok(steering::Response::Timeout) => Response::json_error(
+            Ok(steering::Response::Done) => (OK, json!({ "done": true })),
+            Ok(steering::Response::Reply(body)) => (OK, body),
+            Ok(steering::Response::Refused(reason)) => error(REFUSED, &reason),
+            Ok(steering::Response::Timeout) => error(
                 TIMED_OUT,
                 "The node did not answer in time. The request may or may not have taken effect.",
             ),
             Err(RecvTimeoutError::Timeout) => {
-                Response::json_error(TIMED_OUT, "There was no answer within two minutes.")
+                error(TIMED_OUT, "There was no answer within two minutes.")
             }
             Err(RecvTimeoutError::Disconnected) => {
-                Response::json_error(503, "The cluster is ending, or has ended.")
+                error(503, "The cluster is ending, or has ended.")
             }
         }
     }

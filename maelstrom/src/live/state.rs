@@ -1,29 +1,30 @@
 //! The state of a running cluster, as `eddy live` shows it on a web page. This module derives the state from the
 //! `Updates` that the test runner sends. The page receives the state as a stream of server-sent events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value as Json, json};
 
 use super::balancer::Balancer;
-use super::faults::{self, micros};
+use super::exchanges::Exchanges;
+use super::faults::{LiveFaults, NodeStatus, micros};
 use super::metrics::Metrics;
-use super::tracker;
 use super::updates::Updates;
+use super::{MAX_TEXT_CHARS, tracker};
 use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::tracker::Tracker;
 use crate::workload::{AnyWorkload, Decoder, Settings};
 use eddy_harness::analysis::explanation::value_in_words;
-use eddy_harness::cluster::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
+use eddy_harness::cluster::trace::{EndpointRole, MessageEvent, NodeState, role};
 use eddy_harness::tools::text::shortened;
 
 /// The maximum number of notes (warnings and progress messages) that are kept.
 const MAX_NOTES: usize = 50;
 
-/// Message bodies and operation values are shortened to this many characters before they are sent to the page.
-const MAX_TEXT_CHARS: usize = 1000;
+/// A page that opens during a run gets at most this many earlier entries of the history, and as many commands.
+const MAX_PAST_ENTRIES: usize = 2000;
 
 /// The approximate limit on the number of network messages in one server-sent event. Above the limit, the event
 /// includes only a sample: every 2nd message, or every 4th, and so on.
@@ -41,7 +42,8 @@ pub(super) struct State {
     /// a time in the history.
     history_start_us: Option<i64>,
     /// The latest report of the cluster's clock. It holds the run's elapsed time, and the real time of the report.
-    clock_report: (Duration, Instant),
+    /// The clock does not advance before the first report, which follows the setup of the nodes.
+    clock_report: Option<(Duration, Instant)>,
     /// The time of the latest message or operation. This time is a lower bound on the elapsed time. The bound is needed
     /// while the cluster's clock is paused, because the clock may have advanced between its latest report and the
     /// pause.
@@ -51,7 +53,11 @@ pub(super) struct State {
     request_rate: f64,
     pending_invocations: BTreeMap<Process, Operation>,
     metrics: Metrics,
-    faults: Faults,
+    faults: LiveFaults,
+    /// The latest invocations and completions, as JSON.
+    recent_entries: VecDeque<Json>,
+    /// The servers to which each server has sent a message.
+    links: BTreeMap<String, BTreeSet<String>>,
     /// Infers each node's state by observing the client operations.
     tracker: Box<dyn Tracker>,
     /// The state that each node most recently reported about itself.
@@ -59,6 +65,7 @@ pub(super) struct State {
     notes: Vec<String>,
     /// The commands executed so far. For example, a command can kill a node.
     commands: Vec<ScheduledCommand>,
+    pub exchanges: Exchanges,
     /// Chooses the receiving node when the user sends a request without naming a node.
     pub balancer: Balancer,
     /// The checker's provisional verdict. The JSON also says how much of the history has been checked.
@@ -68,17 +75,16 @@ pub(super) struct State {
 
 /// The changes since the previous server-sent event.
 #[derive(Default)]
-pub(super) struct Changes {
+struct Changes {
     messages: Vec<Json>,
     message_outcomes: Vec<Json>,
     operations: Vec<Json>,
-    commands: Vec<Json>,
     /// The sampling interval: one in every `stride` messages is included.
     stride: u64,
 }
 
 impl State {
-    pub(super) fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
+    pub(super) fn new(workload: AnyWorkload, settings: Settings) -> State {
         State {
             tracker: tracker::for_workload(&workload, &settings),
             request_rate: workload.traffic(&settings),
@@ -86,15 +92,18 @@ impl State {
             workload,
             settings,
             history_start_us: None,
-            clock_report: (Duration::ZERO, now),
+            clock_report: None,
             latest_event_time: Duration::ZERO,
             pace: 1.0,
             pending_invocations: BTreeMap::new(),
             metrics: Metrics::default(),
-            faults: Faults::default(),
+            faults: LiveFaults::default(),
+            recent_entries: VecDeque::new(),
+            links: BTreeMap::new(),
             reported_states: BTreeMap::new(),
             notes: Vec::new(),
             commands: Vec::new(),
+            exchanges: Exchanges::default(),
             verdict: Json::Null,
             is_over: false,
         }
@@ -102,7 +111,7 @@ impl State {
 
     /// Returns the elapsed time of the run, extrapolated from the latest clock report.
     fn elapsed_time(&self, now: Instant) -> Duration {
-        let (reported_time, reported_at) = self.clock_report;
+        let (reported_time, reported_at) = self.clock_report.unwrap_or((Duration::ZERO, now));
         let time_since_report = now
             .saturating_duration_since(reported_at)
             .mul_f64(self.pace);
@@ -110,8 +119,9 @@ impl State {
             .max(reported_time + time_since_report)
     }
 
-    /// Applies updates from the run, and returns the changes to send to the page.
-    pub(super) fn apply(&mut self, updates: Updates) -> Changes {
+    /// Applies updates from the run, and returns the next server-sent event: the [summary](State::summary), extended with
+    /// the changes.
+    pub(super) fn apply(&mut self, updates: Updates, now: Instant) -> Json {
         let lines = String::from_utf8_lossy(&updates.messages);
         let mut changes = Changes {
             stride: sampling_stride(lines.len() as u64),
@@ -123,18 +133,21 @@ impl State {
                 self.apply_message(&event, &mut changes);
             }
         }
+        for (node, crash) in updates.crashes {
+            let name = self.settings.nodes[node].clone();
+            self.faults.crashes.insert(name, crash);
+        }
         for operation in updates.operations {
             self.apply_operation(operation, &mut changes);
         }
-        for ScheduledCommand { at, command } in &updates.commands {
+        for ScheduledCommand { command, .. } in &updates.commands {
             match command {
                 Command::Pace { pace } => self.pace = *pace,
                 Command::Traffic { rate } => self.request_rate = *rate,
                 _ => {}
             }
-            let entry = json!({ "at": micros(*at), "command": command });
-            changes.commands.push(entry);
         }
+        let earlier_command_count = self.commands.len();
         self.commands.extend(updates.commands);
         for NodeState { at_us, node, state } in updates.states {
             // A reported state is always a JSON object, so parsing cannot fail.
@@ -145,8 +158,34 @@ impl State {
         self.notes.extend(updates.notes);
         let excess_count = self.notes.len().saturating_sub(MAX_NOTES);
         self.notes.drain(..excess_count);
-        self.clock_report = updates.progress_report.unwrap_or(self.clock_report);
-        changes
+        self.clock_report = updates.progress_report.or(self.clock_report);
+        let mut event = self.summary(now);
+        event["messages"] = changes.messages.into();
+        event["ended"] = changes.message_outcomes.into();
+        event["operations"] = changes.operations.into();
+        event["commands"] = self.commands_to_json(earlier_command_count);
+        event["stride"] = changes.stride.into();
+        event
+    }
+
+    /// Returns what a page needs if it has missed events: the latest operations and commands, and the links in use.
+    pub(super) fn past(&self) -> Json {
+        let first_command = self.commands.len().saturating_sub(MAX_PAST_ENTRIES);
+        json!({
+            "operations": self.recent_entries,
+            "commands": self.commands_to_json(first_command),
+            "links": self.links,
+        })
+    }
+
+    /// Returns the commands from position `first` on.
+    fn commands_to_json(&self, first: usize) -> Json {
+        let numbered = self.commands.iter().enumerate().skip(first);
+        numbered
+            .map(|(number, ScheduledCommand { at, command })| {
+                json!({ "number": number, "at": micros(*at), "command": command })
+            })
+            .collect()
     }
 
     fn apply_message(&mut self, event: &MessageEvent<'_>, changes: &mut Changes) {
@@ -168,6 +207,7 @@ impl State {
                     let is_client = |endpoint| role(endpoint) == EndpointRole::Client;
                     if !is_client(src) && !is_client(dest) {
                         self.metrics.record_message(time);
+                        self.record_link(src, dest);
                     }
                 }
                 // Always include a message that starts a client operation, regardless of sampling. The page needs that
@@ -186,6 +226,13 @@ impl State {
         }
     }
 
+    fn record_link(&mut self, src: &str, dest: &str) {
+        if !self.links.get(src).is_some_and(|ends| ends.contains(dest)) {
+            let ends = self.links.entry(src.to_owned()).or_default();
+            ends.insert(dest.to_owned());
+        }
+    }
+
     fn apply_operation(&mut self, operation: Operation, changes: &mut Changes) {
         self.latest_event_time = self.latest_event_time.max(operation.time);
         let Process::Client(process) = operation.process else {
@@ -194,10 +241,13 @@ impl State {
         };
         let node = self.settings.node_of(process).unwrap_or_default();
         let invocation = self.pending_invocations.remove(&operation.process);
-        let invocation_index = invocation.as_ref().unwrap_or(&operation).index;
-        changes
-            .operations
-            .push(self.operation_to_json(&operation, invocation_index));
+        let entry =
+            self.operation_to_json(&operation, invocation.as_ref().unwrap_or(&operation), node);
+        if self.recent_entries.len() == MAX_PAST_ENTRIES {
+            self.recent_entries.pop_front();
+        }
+        self.recent_entries.push_back(entry.clone());
+        changes.operations.push(entry);
         if let Some(invocation) = invocation {
             let latency = operation.time.saturating_sub(invocation.time);
             self.metrics
@@ -212,16 +262,18 @@ impl State {
         }
     }
 
-    /// Converts an invocation or a completion to JSON. `invocation_index` is the history index of the operation's
-    /// invocation. The page uses this index to match a completion to its invocation.
-    fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
+    /// Converts an invocation or a completion to JSON. A completion includes the index and the time of its `invocation`,
+    /// which the page may have missed.
+    fn operation_to_json(&self, operation: &Operation, invocation: &Operation, node: &str) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.to_prose(),
             None => value_in_words(Decoder::of(&*self.workload), operation, usize::MAX),
         };
         json!({
             "index": operation.index,
-            "of": invocation_index,
+            "of": invocation.index,
+            "invoked": micros(invocation.time),
+            "node": node,
             "at": micros(operation.time),
             "kind": operation.kind.name(),
             "process": operation.process.to_string(),
@@ -232,9 +284,9 @@ impl State {
 
     /// Returns the indices of the running nodes, in the load balancer's order of preference for the next request.
     pub(super) fn candidate_nodes(&mut self, now: Instant) -> Vec<usize> {
-        let status = |node: usize| faults::node_status(&self.faults, &self.settings.nodes[node]);
+        let status = |node: usize| self.faults.status(&self.settings.nodes[node]);
         self.balancer
-            .candidates(now, |node| status(node) == "running")
+            .candidates(now, |node| status(node) == NodeStatus::Running)
     }
 
     /// Returns the commands executed so far, one per line.
@@ -248,11 +300,13 @@ impl State {
         let now = self.elapsed_time(now);
         let mut nodes = serde_json::Map::new();
         for node in &self.settings.nodes {
-            let node_summary = self.tracker.node_summary(node);
-            let state = faults::node_status(&self.faults, node);
-            let reported_state = self.reported_states.get(node);
             // `knows` holds the node's inferred state, and `said` holds its self-reported state.
-            let entry = json!({ "state": state, "knows": node_summary, "said": reported_state });
+            let entry = json!({
+                "state": self.faults.status(node),
+                "crash": self.faults.crashes.get(node),
+                "knows": self.tracker.node_summary(node),
+                "said": self.reported_states.get(node),
+            });
             nodes.insert(node.clone(), entry);
         }
         json!({
@@ -263,7 +317,8 @@ impl State {
             "traffic": self.request_rate,
             "nodes": nodes,
             "figures": self.metrics.snapshot(now),
-            "faults": faults::to_json(&self.faults),
+            "faults": self.faults.to_json(),
+            "exchanges": self.exchanges.to_json(),
             "table": self.tracker.table(now),
             "verdict": self.verdict,
             "notes": self.notes,
@@ -280,16 +335,4 @@ fn sampling_stride(log_bytes: u64) -> u64 {
         stride *= 2;
     }
     stride
-}
-
-impl Changes {
-    /// Returns the payload of a server-sent event: the result of `State::summary`, extended with these changes.
-    pub(super) fn into_event(self, mut summary: Json) -> Json {
-        summary["messages"] = self.messages.into();
-        summary["ended"] = self.message_outcomes.into();
-        summary["operations"] = self.operations.into();
-        summary["commands"] = self.commands.into();
-        summary["stride"] = self.stride.into();
-        summary
-    }
 }

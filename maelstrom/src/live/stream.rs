@@ -4,18 +4,12 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
-use std::time::{Duration, Instant};
 
-use super::updates::now;
 use crate::http::{Bytes, Events};
 
 /// The maximum number of buffered events. The server sends 10 events per second, so a page misses events if it falls
 /// more than 30 seconds behind.
 const BUFFERED_EVENTS_MAX: usize = 300;
-
-/// How long the server keeps producing events after the last reader disconnects. A page that opens within this time can
-/// resume where the closed page stopped, without missing events.
-const RECONNECT_WINDOW: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 struct EventBuffer {
@@ -23,7 +17,6 @@ struct EventBuffer {
     /// The ID of the oldest buffered event.
     first_id: u64,
     reader_count: usize,
-    last_disconnect_at: Option<Instant>,
     wakers: Vec<Waker>,
     is_closed: bool,
 }
@@ -48,13 +41,6 @@ impl Stream {
         self.lock().reader_count > 0
     }
 
-    /// Returns whether the stream has a reader now, or had one within the last `RECONNECT_WINDOW`.
-    pub(super) fn has_recent_readers(&self) -> bool {
-        let buffer = self.lock();
-        let is_recent = |last_disconnect_at| now() < last_disconnect_at + RECONNECT_WINDOW;
-        buffer.reader_count > 0 || buffer.last_disconnect_at.is_some_and(is_recent)
-    }
-
     /// Appends an event. `payload` must be JSON without line breaks.
     pub(super) fn push(&self, payload: &str) {
         let mut buffer = self.lock();
@@ -75,11 +61,12 @@ impl Stream {
     }
 
     /// Returns a reader that resumes after the event `last_id`. If `last_id` is `None`, the reader receives only future
-    /// events.
+    /// events, or else the final event.
     pub(super) fn subscribe(self: &Arc<Stream>, last_id: Option<u64>) -> Reader {
         let mut buffer = self.lock();
         buffer.reader_count += 1;
-        let next_id = last_id.map_or(buffer.next_id(), |last_id| {
+        let first_id = buffer.next_id().saturating_sub(buffer.is_closed.into());
+        let next_id = last_id.map_or(first_id, |last_id| {
             last_id.saturating_add(1).min(buffer.next_id())
         });
         drop(buffer);
@@ -115,9 +102,7 @@ impl Events for Reader {
 
 impl Drop for Reader {
     fn drop(&mut self) {
-        let mut buffer = self.stream.lock();
-        buffer.reader_count -= 1;
-        buffer.last_disconnect_at = Some(now());
+        self.stream.lock().reader_count -= 1;
     }
 }
 
@@ -132,12 +117,11 @@ mod tests {
             Poll::Ready(event) => event.map(|event| String::from_utf8(event.to_vec()).unwrap()),
             Poll::Pending => Some("nothing yet".to_owned()),
         };
-        assert!(!stream.has_recent_readers());
         let mut first_reader = stream.subscribe(None);
         stream.push("1");
         assert_eq!(read(&mut first_reader).unwrap(), "id: 0\ndata: 1\n\n");
         drop(first_reader);
-        assert!(!stream.has_readers() && stream.has_recent_readers());
+        assert!(!stream.has_readers());
         stream.push("2");
         let mut resumed_reader = stream.subscribe(Some(0));
         let mut fresh_reader = stream.subscribe(None);

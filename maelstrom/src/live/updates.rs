@@ -1,12 +1,16 @@
 //! The queue through which a run reports its events to the *live server*. This server shows the run on a web page while
 //! the run is in progress. The run only appends to the queue, so the overhead of watching a run is small.
 
+use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use super::faults::Crash;
 use crate::history::Operation;
+use crate::spec::UsedValues;
 use crate::steering::ScheduledCommand;
+use crate::workload::AnyWorkload;
 use eddy_harness::cluster::trace::NodeState;
 use eddy_harness::run::observer::{Event, Observer};
 
@@ -20,6 +24,8 @@ pub(super) struct Updates {
     pub messages: Vec<u8>,
     pub operations: Vec<Operation>,
     pub commands: Vec<ScheduledCommand>,
+    /// The latest crash of each node that has crashed, by the node's index.
+    pub crashes: BTreeMap<usize, Crash>,
     /// The states that nodes reported.
     pub states: Vec<NodeState>,
     /// Warnings, and milestones such as `Running test`.
@@ -30,12 +36,31 @@ pub(super) struct Updates {
 }
 
 /// A handle to the queue. Clones share the same queue.
-#[derive(Clone, Default)]
-pub(crate) struct Reporter(Arc<Mutex<Updates>>);
+#[derive(Clone)]
+pub(crate) struct Reporter {
+    updates: Arc<Mutex<Updates>>,
+    /// These bypass the queue, because they must be current when the run reads its next command.
+    used_values: Arc<Mutex<UsedValues>>,
+}
 
 impl Reporter {
+    pub(super) fn new(workload: &AnyWorkload) -> Reporter {
+        Reporter {
+            updates: Arc::default(),
+            used_values: Arc::new(Mutex::new(UsedValues::new(workload))),
+        }
+    }
+
     fn updates(&self) -> MutexGuard<'_, Updates> {
-        self.0.lock().expect("appending to a queue does not panic")
+        self.updates
+            .lock()
+            .expect("appending to a queue does not panic")
+    }
+
+    pub(super) fn used_values(&self) -> MutexGuard<'_, UsedValues> {
+        self.used_values
+            .lock()
+            .expect("recording a value does not panic")
     }
 
     /// Drains the queue, and returns all updates since the previous call.
@@ -64,7 +89,17 @@ pub(super) fn now() -> Instant {
 impl Observer for Reporter {
     fn observe(&mut self, event: Event<'_>) {
         match event {
-            Event::Entry(operation) => self.updates().operations.push(operation.clone()),
+            Event::Entry(operation) => {
+                self.used_values().record(operation);
+                self.updates().operations.push(operation.clone());
+            }
+            Event::NodeExited { node, report } => {
+                let mut updates = self.updates();
+                let latest_entry = updates.operations.last().map(|entry| entry.index);
+                updates
+                    .crashes
+                    .insert(node, Crash::new(report, latest_entry));
+            }
             Event::Command { at, command } => {
                 let command = command.clone();
                 self.updates()

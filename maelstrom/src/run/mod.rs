@@ -40,7 +40,7 @@ pub(crate) use result::{
 };
 use scaled_host::ScaledHost;
 pub(crate) use shown::run_and_print;
-pub(crate) use summary::{print_run, print_summary};
+pub(crate) use summary::{metrics_line, print_run, print_summary};
 
 /// Returns a run of g-set on one node, which still needs its outcome.
 #[cfg(test)]

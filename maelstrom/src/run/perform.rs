@@ -19,14 +19,13 @@ use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, verify_replay};
 use super::timeouts::stacks_at_timeout;
 use crate::check::{AbortCause, Verdict};
-use crate::live::Live;
+use crate::live::{Live, LiveSteering};
 use crate::report;
 use crate::results::{Metrics, RunResult, format_against_limits};
 use crate::seed::Seed;
 use crate::session::Unfinished;
 use crate::simulation::Run;
 use crate::spec::{Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, own_program_name};
-use crate::steering::InteractiveSteering;
 
 /// After a signal, the explanation and the report of a run with more messages than this are left out. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that
@@ -38,7 +37,9 @@ pub(crate) struct LiveSession<'a> {
     /// The web server that shows the run.
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
-    pub commands: InteractiveSteering,
+    pub commands: LiveSteering,
+    /// Is called once the program has been found and the run is certain to begin.
+    pub on_start: &'a dyn Fn(),
     /// This is `Some` if the run resumes an earlier run partway through. The tuple holds the events that were recorded
     /// before the resume point, and the shell command for resuming at that point.
     pub prefix: Option<(RecordedPrefix, String)>,
@@ -223,6 +224,7 @@ impl StartedRun<'_> {
             session
                 .live
                 .attach_run(self.directory.path(), move || waker.wake());
+            (session.on_start)();
             plan.storms = StormPolicy::Warn;
             plan.prefix = session.prefix.map(|(prefix, _)| prefix);
             plan.steering = Some(Box::new(session.commands));

@@ -58,6 +58,12 @@ pub(crate) fn print_run(run: &Run, output: Output) {
     }
 }
 
+/// Returns the line of metrics that [`print_run`] prints. An aborted run has none.
+pub(crate) fn metrics_line(run: &Run) -> Option<String> {
+    let is_aborted = run.abort_cause().is_some();
+    (!is_aborted).then(|| ConsoleSummary::new(run, &[]).metrics_line())
+}
+
 /// Returns why the nodes have aborted a run, their last output and stacks, the warnings, and the commands.
 fn abort_screen(run: &Run, result: &RunResult) -> LastScreen {
     let reason = run.results().abort_reason().unwrap_or_default();

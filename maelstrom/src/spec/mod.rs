@@ -16,6 +16,7 @@ mod run_plan;
 mod seeds;
 mod suite_tag;
 mod swarm;
+mod unique_values;
 pub(crate) mod values;
 
 use std::ffi::OsString;
@@ -36,6 +37,7 @@ pub(crate) use reporting::{Output, Reporting, Verbosity};
 pub(crate) use run_plan::RunPlan;
 pub(crate) use seeds::Seeds;
 pub(crate) use suite_tag::SuiteTag;
+pub(crate) use unique_values::UsedValues;
 
 use crate::Workbench;
 use crate::history::read_text;

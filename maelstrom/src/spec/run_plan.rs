@@ -12,6 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use super::SuiteTag;
+use super::unique_values::avoid_used_values;
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::check::PassRules;
 use crate::nemesis::{Fault, Nemesis, Schedule};
@@ -140,6 +141,7 @@ impl RunPlan<'_> {
                 .commands
                 .clone()
                 .map(|commands| Box::new(commands) as _),
+            adapt_steered_load: avoid_used_values,
             services: config.services(),
             // In a swarm, a lost value is a bug but a late value is not. If a value is missing from the final reads,
             // the run must therefore wait to see whether it still arrives.

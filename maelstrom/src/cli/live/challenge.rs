@@ -10,10 +10,12 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, bail};
 use serde_json::{Value as Json, json};
 
+use super::used_values::{added_requests, require_unused};
 use crate::Workbench;
 use crate::live::{PageData, serve_cluster_page};
 use crate::spec::TestConfig;
 use crate::suite::directory_of_eddy;
+use crate::workload::AnyWorkload;
 
 const PROGRAM: &str = "glomers-book";
 
@@ -61,7 +63,14 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         requests: workload.map_or_default(|workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
-    let mut book_process = BookProcess::start(&program)?;
+    let mut book_process = BookProcess::start(&program, workload.cloned())?;
+    // Run once up front, so that an unknown step or an invalid option appears before the address.
+    let first: Json = book_process
+        .send_request(&page_data.question.to_string())?
+        .parse()?;
+    if let Some(error) = first["error"].as_str() {
+        bail!("{error}");
+    }
     serve_cluster_page(&page_data, port, |request| {
         let response = book_process.send_request(request);
         response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
@@ -124,10 +133,14 @@ struct BookProcess {
     child: Child,
     requests: ChildStdin,
     responses: BufReader<ChildStdout>,
+    workload: Option<AnyWorkload>,
+    /// The commands of the previous request.
+    previous_commands: String,
+    previous_response: String,
 }
 
 impl BookProcess {
-    fn start(program: &Path) -> Result<BookProcess> {
+    fn start(program: &Path, workload: Option<AnyWorkload>) -> Result<BookProcess> {
         let mut child = Command::new(program)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -137,16 +150,26 @@ impl BookProcess {
             requests: child.stdin.take().expect("stdin is piped"),
             responses: BufReader::new(child.stdout.take().expect("stdout is piped")),
             child,
+            workload,
+            previous_commands: String::new(),
+            previous_response: String::new(),
         })
     }
 
     fn send_request(&mut self, request: &str) -> Result<String> {
         // The request must be on one line. Parsing and reserializing it removes any line breaks.
         let request: Json = serde_json::from_str(request)?;
+        let commands = request["commands"].as_str().unwrap_or_default();
+        if let Some(workload) = &self.workload {
+            let added = added_requests(commands, &self.previous_commands);
+            require_unused(workload, &added, &self.previous_response)?;
+        }
         writeln!(self.requests, "{request}").context("the simulation has ended")?;
         let mut response = String::new();
         let length = self.responses.read_line(&mut response)?;
         anyhow::ensure!(length > 0, "the simulation has ended");
+        self.previous_commands = commands.to_owned();
+        self.previous_response.clone_from(&response);
         Ok(response)
     }
 }

@@ -2,6 +2,7 @@
 
 mod challenge;
 mod simulated;
+mod used_values;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
 use crate::results::RunResult;
-use crate::run::{LiveSession, print_run, run_and_check};
+use crate::run::{LiveSession, metrics_line, print_run, run_and_check};
 use crate::simulation::Run;
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{
@@ -108,17 +109,18 @@ fn run_in_real_time(
     port: u16,
     prefix: Option<(RecordedPrefix, String)>,
 ) -> Result<u8> {
-    let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
+    let (live, commands) = Live::start(spec, port)?;
     let base_url = live.page_url();
-    print(&format!(
+    let greeting = format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {base_url}/\n\nor ask a node:\n\n  curl {base_url}/nodes/{} \
          -d '{}'\n",
         spec.settings.nodes[0],
         example_request(spec)
-    ));
+    );
     let session = LiveSession {
         live: &live,
         commands,
+        on_start: &|| print(&greeting),
         prefix,
     };
     let finished_run = run_and_check(
@@ -136,6 +138,7 @@ fn run_in_real_time(
             json!({
                 "verdict": result.reported_verdict().name(),
                 "explanation": result.explanation().map(str::to_owned).or(result.cause()),
+                "metrics": metrics_line(finished_run),
                 "directory": directory,
                 // Include the HTML of the page that replays the messages. The browser could not load that page later: Eddy
                 // is about to exit, and a web page cannot open local files.

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use anyhow::{Error, Result};
 
+use super::used_values::{added_requests, require_first_use};
 use crate::live::{RunParameters, RunRequest, serve_simulation};
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, RunPlan, TestSpec};
+use crate::steering::Schedule;
 use eddy_harness::cluster::host::Interrupts;
 use eddy_supervised_host::SupervisedHost;
 
@@ -23,14 +25,10 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
     let interrupts = Interrupts::watch()?;
     let options = &spec.config;
     let seed = options.first_seed();
-    // List all of the test's scheduled commands. A `Reduction` selects the parts of a run that remain after shrinking,
-    // and the default one keeps everything.
-    let commands = Reduction::default().kept_commands(spec.commands.clone().unwrap_or_default());
+    // The test's own schedule may send a value twice on purpose.
+    let first_commands = schedule_text(spec.commands.clone().unwrap_or_default());
     let first_request = RunRequest {
-        commands: commands
-            .iter()
-            .map(|command| command.to_line() + "\n")
-            .collect(),
+        commands: first_commands.clone(),
         // Omit the seed if it is too large for a JavaScript number. The run still uses that seed, because `seed_of`
         // (below) falls back to it when a request has none.
         seed: (seed.0 <= JS_SAFE_INTEGER_MAX).then_some(seed.0),
@@ -48,7 +46,11 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             // The page shows only the history, so it need not wait for the recovery check.
             let spec = spec_with_parameters(spec, parameters);
             let run_plan = RunPlan::new(&spec, seed_of(parameters)).map_err(Error::msg)?;
-            run_plan.simulate(run_plan.replay_plan())
+            let run = run_plan.simulate(run_plan.replay_plan())?;
+            let commands = schedule_text(parameters.commands.clone());
+            let requests = added_requests(&commands, &first_commands);
+            require_first_use(&spec.workload, &requests, run.history())?;
+            Ok(run)
         },
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
@@ -59,6 +61,15 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         reporting.verbosity(),
     )?;
     Ok(super::conclude(&finished_run, reporting))
+}
+
+fn schedule_text(schedule: Schedule) -> String {
+    // A `Reduction` selects the parts of a run that remain after shrinking, and the default one keeps everything.
+    let commands = Reduction::default().kept_commands(schedule);
+    commands
+        .iter()
+        .map(|command| command.to_line() + "\n")
+        .collect()
 }
 
 /// Returns a copy of `spec` that has the commands and the time limit from the browser's request.

@@ -13,8 +13,8 @@ import { inexactNumber, parseExact } from '../../report/assets/cluster/json.js';
  */
 
 /**
- * A request from the user, and its reply as JSON once the outcome is known.
- * @typedef {{ node: string, body: Record<string, unknown>, reply?: string }} Exchange
+ * A request from the user, and its reply as JSON once the outcome is known. `text` is shown in place of the body.
+ * @typedef {{ node: string, body: Record<string, unknown>, text?: string, reply?: string }} Exchange
  */
 
 /**
@@ -23,16 +23,15 @@ import { inexactNumber, parseExact } from '../../report/assets/cluster/json.js';
  * @property {Spec[]} requests
  * @property {() => string[]} running  returns the nodes that are neither killed nor paused
  * @property {() => Exchange[]} exchanges  returns the user's requests that are part of the run, oldest first
- * @property {(node: string, body: Exchange['body']) => Promise<string | undefined>} send  adds a request to the
- *   exchanges at once, and waits for its outcome. If the request did not run, removes it and returns the reason.
+ * @property {(node: string, body: Exchange['body']) => Promise<string | undefined>} send  sends a request, and
+ *   waits for its outcome. If the request did not run, returns the reason.
+ * @property {boolean} [refusesUsedValues]  whether `send` refuses a value that the run has used
  */
 
 /** The first ID for requests from this form. The workload's own IDs stay below it, so the two don't collide. */
 const FIRST_NEW = 1_000_000;
 /** The maximum number of replies in the list. */
 const ANSWERS_MAX = 6;
-/** The number of recently sent values whose messages the diagram highlights. */
-const SENT_MAX = 3;
 /**
  * The last entry of the menu, whose only field holds the whole body.
  * @type {Spec}
@@ -45,8 +44,8 @@ export class Ask {
     this.cluster = cluster;
     this.next = FIRST_NEW;
     this.turn = 0;
-    /** The unique values that the user sent most recently, as JSON, newest first. @type {string[]} */
-    this.sent = [];
+    /** Why the last request did not run. */
+    this.problem = '';
     /** @type {Exchange[]} */
     this.exchanges = [];
     /** Whether the user has chosen the receiving node in the menu. */
@@ -115,18 +114,18 @@ export class Ask {
     const body = this.spec === ANY_BODY ? values.body : { type: request.type, ...values };
     if (typeof body?.type !== 'string') throw new Error('The body must be an object with a type, such as {"type":"read"}.');
     // Sending a value twice by accident could make a checker blame a correct node.
-    const used = this.shown.find((field) => field.new && this.isUsed(field.name, body[field.name]));
-    if (used) throw new Error(`Each request needs a new value. Edit "${used.name}" first, or choose "any body" to send a value again.`);
+    const used = !this.cluster.refusesUsedValues && this.shown.find((field) => field.new && this.isUsed(field.name, body[field.name]));
+    if (used) throw new Error(`Each request needs a new value. Edit "${used.name}" first.`);
     return body;
   }
 
   /**
-   * Returns whether one of the user's requests in the run has this value in this field.
+   * Returns whether one of the user's requests of the chosen type has this value in this field.
    * @param {string} name
    * @param {unknown} value
    */
   isUsed(name, value) {
-    return this.exchanges.some(({ body }) => JSON.stringify(body[name]) === JSON.stringify(value));
+    return this.exchanges.some(({ body }) => body.type === this.spec.request.type && JSON.stringify(body[name]) === JSON.stringify(value));
   }
 
   async send() {
@@ -140,24 +139,36 @@ export class Ask {
     }
     const running = this.cluster.running();
     const node = this.node.value || running[this.turn++ % running.length] || this.cluster.nodes[0];
-    const unique = this.shown.filter((field) => field.new);
-    this.sent = [...unique.map(({ name }) => JSON.stringify(body[name])), ...this.sent].slice(0, SENT_MAX);
     const outcome = this.cluster.send(node, body);
+    this.next++;
     this.show();
     revealNewest();
     const problem = await outcome;
-    this.show(problem && `The request did not run: ${problem}`);
+    this.show(problem ? `The request did not run: ${problem}` : this.problem);
+  }
+
+  /**
+   * Returns the unique values of the listed requests, oldest first.
+   * @returns {import('./carried.js').SentValue[]}
+   */
+  sentValues() {
+    return this.exchanges.flatMap(({ body }) => {
+      const fields = this.specs.find(({ request }) => request.type === body.type)?.fields ?? [];
+      return fields.filter((field) => field.new && field.name in body)
+        .map(({ name }) => ({ field: name, text: JSON.stringify(body[name]), key: JSON.stringify(body.key) }));
+    });
   }
 
   /**
    * Lists the newest requests of the run with their replies. Call this whenever they change.
    * @param {string} [problem]  a message to show above them
    */
-  show(problem) {
+  show(problem = '') {
+    this.problem = problem;
     this.exchanges = this.cluster.exchanges();
-    const items = this.exchanges.slice(-ANSWERS_MAX).toReversed().map(({ node, body, reply }) =>
-      element('li', {}, element('span', {}, `${node} ← ${JSON.stringify(body)}`), element('b', {}, reply ?? '…')));
-    if (problem) items.unshift(element('li', {}, element('b', {}, problem)));
+    const items = this.exchanges.slice(-ANSWERS_MAX).toReversed().map(({ node, body, text, reply }) =>
+      element('li', {}, element('span', {}, `${node} ← ${text ?? JSON.stringify(body)}`), element('b', {}, reply ?? '…')));
+    if (problem) items.unshift(element('li', { className: 'problem' }, element('b', {}, problem)));
     by('replies').replaceChildren(...items);
     this.renew();
   }
@@ -214,7 +225,7 @@ function parseInput(text) {
 
 /** Scrolls the top entry of the list of replies into view. */
 function revealNewest() {
-  by('replies').firstElementChild?.scrollIntoView({ block: 'nearest' });
+  (by('replies').firstElementChild ?? by('replies')).scrollIntoView({ block: 'nearest' });
 }
 
 /**

@@ -12,7 +12,8 @@ const PATIENCE = SILENCE + 2000;
 
 export class Events {
   /**
-   * @param {(part: string) => void} take  called once with the data of each event
+   * @param {(part: string, hasGap: boolean) => void} take  called once with the data of each event; `hasGap` says
+   *   whether this tab has missed the event before it
    * @param {() => void} lose  called whenever the connection fails or falls silent; events may resume afterward
    */
   constructor(take, lose) {
@@ -72,10 +73,11 @@ export class Events {
   hear(id, part) {
     this.heardAt = performance.now();
     if (id <= this.last) return;
+    const hasGap = id > this.last + 1;
     this.last = id;
     clearTimeout(this.deadline);
     this.deadline = setTimeout(this.lose, PATIENCE);
-    this.take(part);
+    this.take(part, hasGap);
   }
 
   /** Steals the lock if events have stopped arriving. The browser may have suspended the hidden tab that holds it. */

@@ -1,9 +1,11 @@
 // Turns the run's event stream into a growing `Recording`.
 
-import { Recording } from '../../report/assets/cluster/recording.js';
+import { firstIndex } from '../../report/assets/cluster/order.js';
+import { linkKey, Recording } from '../../report/assets/cluster/recording.js';
+import { sides } from '../../report/assets/cluster/sides.js';
 import { Events } from './events.js';
 
-/** @typedef {import('../../report/assets/cluster/recording.js').Operation} Operation */
+/** @typedef {import('../../report/assets/cluster/recording.js').Operation & { node?: string }} Operation */
 /** @typedef {import('../../report/assets/cluster/cluster.js').Knowledge} Knowledge */
 /** @typedef {import('../../report/assets/cluster/cluster.js').Note} Note */
 
@@ -12,6 +14,8 @@ import { Events } from './events.js';
  * @typedef {object} Entry
  * @property {number} index
  * @property {number} of  the index of the invocation
+ * @property {number} invoked  the time of the invocation
+ * @property {string} node
  * @property {number} at
  * @property {'invoke' | 'ok' | 'fail' | 'info'} kind
  * @property {string} process
@@ -20,22 +24,34 @@ import { Events } from './events.js';
  */
 
 /**
+ * A node's latest exit that no fault has caused.
+ * @typedef {{ report: string, restarted: number | null }} Crash
+ */
+
+/**
+ * What a page needs if it has missed events. `links` lists the servers to which each server has sent messages.
+ * @typedef {Pick<News, 'operations' | 'commands'> & { links: Record<string, string[]> }} Past
+ */
+
+/**
  * One event of the stream: the cluster's current state, and everything that happened since the previous event.
  * @typedef {object} News
  * @property {number} time  in seconds
  * @property {number} pace
  * @property {number} traffic
- * @property {Record<string, { state: string, knows: Knowledge | null, said: { at: number, state: unknown } | null }>} nodes
+ * @property {Record<string, { state: string, crash: Crash | null, knows: Knowledge | null, said: { at: number, state: unknown } | null }>} nodes
  * @property {Record<string, number | null>} figures
  * @property {{ name: string, from: number, to: number | null, nodes: string[], place: string, blocked?: Record<string, string[]> }[]} faults
  * @property {{ title: string, columns: string[], rows: { cells: string[], is_wrong: boolean }[] } | null} table
- * @property {{ verdict: string, anomalies?: string[], explanation: string | null, until?: number, directory?: string, player?: string } | null} verdict
+ * @property {{ verdict: string, anomalies?: string[], explanation: string | null, until?: number, metrics?: string | null, directory?: string, player?: string } | null} verdict
  * @property {string[]} notes
  * @property {boolean} is-over
  * @property {[number, number, string, string, number | null, string][]} messages
  * @property {[number, number, string][]} ended
  * @property {Entry[]} operations
- * @property {{ at: number, command: { do: string } }[]} commands
+ * @property {{ number: number, at: number, command: { do: string } }[]} commands
+ * @property {{ node: string, text: string, reply?: string }[]} exchanges  the users' latest requests
+ * @property {Past} [past]  only in the last event
  */
 
 const SERVICES = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-tso'];
@@ -46,6 +62,8 @@ const SERVICES = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-tso'];
 const BEHIND = 150_000;
 /** How long the page keeps messages, operations and node states, in microseconds. */
 const KEPT = 120e6;
+/** The number of commands that the page keeps. */
+const COMMANDS_MAX = 2000;
 /** How long a client can be idle before it is removed from the diagram, in microseconds. */
 const IDLE = 10e6;
 /** How long an operation's result stays beside its client, in microseconds. */
@@ -64,6 +82,10 @@ export class Feed {
     this.said = new Map();
     /** The commands that users have issued. @type {News['commands']} */
     this.commands = [];
+    /** The latest event. @type {News | undefined} */
+    this.news = undefined;
+    /** Whether the page has missed events, and has not yet asked for the past. */
+    this.lacksPast = false;
     this.pace = 1;
     this.time = 0;
     this.heardAt = performance.now();
@@ -75,7 +97,46 @@ export class Feed {
     this.clients = new Map();
     /** Called when Eddy is lost before the end of the run. The listeners are called again if it comes back. */
     this.onLost = () => {};
-    this.events = new Events((part) => this.take(JSON.parse(part)), () => this.lose());
+  }
+
+  /** Follows the run until it is over. */
+  connect() {
+    const events = new Events((part, hasGap) => {
+      /** @type {News} */
+      const news = JSON.parse(part);
+      if (news['is-over']) events.close();
+      if (hasGap) this.startOver();
+      this.take(news);
+      if (this.lacksPast && !news.past) this.fetchPast();
+    }, () => this.lose());
+  }
+
+  /** Discards the messages and operations, because the missed events may have ended any of them. */
+  startOver() {
+    Object.assign(this.recording, { messages: [], latest: [], operations: [] });
+    this.open.clear();
+    this.lacksPast = true;
+  }
+
+  async fetchPast() {
+    this.lacksPast = false;
+    try {
+      this.addPast(await (await fetch('past')).json());
+    } catch {
+      this.lacksPast = true;
+    }
+  }
+
+  /**
+   * Adds earlier operations, commands and links. They may overlap with those of the events.
+   * @param {Past} past
+   */
+  addPast({ operations, commands, links }) {
+    for (const entry of operations) this.addEntry(entry);
+    this.addCommands(commands);
+    for (const [from, receivers] of Object.entries(links)) {
+      for (const to of receivers) this.recording.count(this.endpoint(from).name, this.endpoint(to).name);
+    }
   }
 
   /** Stops the clock at the last event, because nothing is known about the time after it. */
@@ -106,13 +167,71 @@ export class Feed {
       this.recording.endMessage(id, at, fate);
     }
     for (const entry of news.operations) this.addEntry(entry);
-    this.recording.faults = news.faults.map((fault) => ({ ...fault, to: fault.to ?? Infinity }));
+    if (news.past) this.addPast(news.past);
+    const crashes = Object.entries(news.nodes).flatMap(([node, { crash }]) =>
+      (crash ? [{ name: 'crash', from: -Infinity, to: crash.restarted, nodes: [node], place: node }] : []));
+    this.recording.faults = [...news.faults, ...crashes].map((fault) => ({ ...fault, to: fault.to ?? Infinity }));
+    this.linkCutNodes();
+    this.loseRequestsToDownNodes(news.nodes);
     this.knowledge = new Map(Object.entries(news.nodes).flatMap(([name, { knows }]) => (knows ? [[name, knows]] : [])));
     for (const [name, { said }] of Object.entries(news.nodes)) if (said) this.addState(name, said);
-    this.commands.push(...news.commands);
+    this.addCommands(news.commands);
     this.forget();
-    if (news['is-over']) this.events.close();
+    this.news = news;
     for (const listener of this.listeners) listener(news);
+  }
+
+  /** @param {News['commands']} commands */
+  addCommands(commands) {
+    if (!commands.length) return;
+    const byNumber = new Map([...this.commands, ...commands].map((command) => [command.number, command]));
+    this.commands = [...byNumber.values()].sort((a, b) => a.number - b.number).slice(-COMMANDS_MAX);
+  }
+
+  /**
+   * The run reports such a request as lost only when its node restarts. Until then it would cover the node, and keep
+   * `forget` from discarding any later message.
+   * @param {News['nodes']} nodes
+   */
+  loseRequestsToDownNodes(nodes) {
+    for (const { id, sent, from, to, fate } of this.recording.underWay(this.time)) {
+      const isDown = ['killed', 'crashed'].includes(nodes[to]?.state);
+      if (!fate && isDown && this.clients.has(from)) this.recording.endMessage(id, sent, 'receiver-down');
+    }
+  }
+
+  /**
+   * The diagram draws a cut on its link, or as a wall if it splits the cluster. This adds a link for each cut that has
+   * neither, for as long as the cut lasts.
+   */
+  linkCutNodes() {
+    const { recording } = this;
+    const faults = recording.faultsAt(this.time);
+    const groups = sides(recording.named('node'), faults);
+    const cuts = new Map(faults.flatMap(({ blocked = {} }) => Object.entries(blocked)).flatMap(([a, senders]) => {
+      const side = groups.find((group) => group.includes(a));
+      return senders.filter((b) => side?.includes(b)).map((b) => [linkKey(a, b), { a, b, count: 0 }]);
+    }));
+    for (const [key, { count }] of recording.links) {
+      if (cuts.delete(key) || count > 0) continue;
+      recording.links.delete(key);
+      recording.version++;
+    }
+    for (const [key, link] of cuts) {
+      recording.links.set(key, link);
+      recording.version++;
+    }
+  }
+
+  /**
+   * Returns an endpoint by name, and adds it if it is new.
+   * @param {string} name
+   */
+  endpoint(name) {
+    if (SERVICES.includes(name) && !this.recording.endpoints.has(name)) {
+      this.recording.add({ endpoints: [{ name, role: 'service' }] });
+    }
+    return this.recording.endpoint(name);
   }
 
   /**
@@ -130,10 +249,7 @@ export class Feed {
   /** @param {News['messages'][0]} message */
   addMessage([id, sent, from, to, operation, body]) {
     for (const name of [from, to]) {
-      if (SERVICES.includes(name) && !this.recording.endpoints.has(name)) {
-        this.recording.add({ endpoints: [{ name, role: 'service' }] });
-      }
-      if (this.recording.endpoint(name).role === 'client') this.clients.set(name, sent);
+      if (this.endpoint(name).role === 'client') this.clients.set(name, sent);
     }
     const type = /"type":\s*"([^"]*)"/.exec(body)?.[1] ?? '';
     const caused = operation ?? undefined;
@@ -142,17 +258,21 @@ export class Feed {
     if (open) open.client ||= from;
   }
 
-  /** @param {Entry} entry */
-  addEntry({ index, of, at, kind, process, f, value }) {
-    if (kind === 'invoke') {
+  /**
+   * Records an entry. Entries may arrive twice, or out of order.
+   * @param {Entry} entry
+   */
+  addEntry({ index, of, invoked, node, at, kind, process, f, value }) {
+    const { operations } = this.recording;
+    const place = firstIndex(operations.length, (i) => operations[i].index >= of);
+    if (operations[place]?.index !== of) {
       /** @type {Operation} */
-      const operation = { index, invoked: at, completed: Infinity, outcome: 'open', process, client: '', f, value };
-      this.open.set(index, operation);
-      this.recording.add({ operations: [operation] });
-      return;
+      const added = { index: of, invoked, completed: Infinity, outcome: 'open', process, node, client: '', f, value };
+      operations.splice(place, 0, added);
+      this.open.set(of, added);
     }
     const operation = this.open.get(of);
-    if (!operation) return;
+    if (kind === 'invoke' || !operation) return;
     this.open.delete(of);
     const client = operation.client || this.clientOf(of);
     Object.assign(operation, { completed: at, outcome: kind, value, completion: index, client });

@@ -17,17 +17,17 @@ export class Happenings {
   /** @param {Feed} feed */
   constructor(feed) {
     this.feed = feed;
-    this.shownAt = 0;
+    this.shownAt = -Infinity;
     /** @type {string[]} */
     this.notes = [];
     by('what').onchange = by('find').oninput = () => this.write();
   }
 
   /** @param {News} news */
-  show({ notes }) {
+  show({ notes, 'is-over': isOver }) {
     this.notes = notes;
     const now = performance.now();
-    if (now < this.shownAt + INTERVAL) return;
+    if (now < this.shownAt + INTERVAL && !isOver) return;
     this.shownAt = now;
     this.write();
   }
@@ -42,7 +42,7 @@ export class Happenings {
         element('span', {}, where), element('span', {}, what)));
       if (rows.length >= LINES_MAX) break;
     }
-    by('log').replaceChildren(...(rows.length ? rows : [element('li', { className: 'quiet' }, '', '', 'Nothing yet.')]));
+    by('log').replaceChildren(...(rows.length ? rows : [element('li', { className: 'quiet' }, element('span', {}, 'Nothing yet.'))]));
   }
 
   /**
@@ -54,12 +54,13 @@ export class Happenings {
     const what = /** @type {HTMLSelectElement} */ (by('what')).value;
     if (what === 'notes') for (const note of [...this.notes].reverse()) yield [null, '', note];
     if (what === 'commands') {
-      for (const { at, command: { do: done, ...rest } } of [...commands].reverse()) yield [at, done, JSON.stringify(rest)];
+      for (const { at, command: { do: done, ...rest } } of [...commands].reverse()) yield [at, done, Object.keys(rest).length ? JSON.stringify(rest) : ''];
     }
     if (what === 'operations') {
-      for (const { invoked, completed, outcome, client, process, f, value } of backwards(recording.operations)) {
+      /** @type {import('./feed.js').Operation[]} */
+      const operations = recording.operations;
+      for (const { invoked, completed, outcome, node = '', f, value } of backwards(operations)) {
         const end = outcome === 'open' ? '…' : `${outcome} ${((completed - invoked) / 1000).toFixed(0)} ms`;
-        const node = recording.endpoints.get(client)?.home ?? (client || `process ${process}`);
         const shown = value.length > VALUE_MAX ? `${value.slice(0, VALUE_MAX)}…` : value;
         yield [invoked, node, `${f} ${shown} ${end}`, outcome === 'fail' || outcome === 'info' ? 'quiet' : ''];
       }

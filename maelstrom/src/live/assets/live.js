@@ -1,16 +1,19 @@
 // The page of a live cluster. It draws the run's event stream, and sends the user's commands to Eddy.
 
-import { by, element, write } from '../../report/assets/cluster/dom.js';
+import { by, element } from '../../report/assets/cluster/dom.js';
 import { Cluster } from '../../report/assets/cluster/cluster.js';
 import { Board } from '../../report/assets/cluster/board.js';
+import { parseExact } from '../../report/assets/cluster/json.js';
 import { lookOf, SETUP, valueOf } from '../../report/assets/cluster/names.js';
 import { stopOf } from '../../report/assets/cluster/spots.js';
 import { Ask } from './ask.js';
+import { Carried } from './carried.js';
 import { Rate } from './rate.js';
 import { Clock } from './clock.js';
 import { Feed } from './feed.js';
 import { Findings } from './findings.js';
 import { Happenings } from './happenings.js';
+import { OfflinePage } from './offline.js';
 import { Selected } from './selected.js';
 import { order, post, toggle } from './orders.js';
 
@@ -23,6 +26,8 @@ import { order, post, toggle } from './orders.js';
  * @property {string[]} nodes
  * @property {import('./ask.js').Spec[]} requests
  * @property {boolean} load  whether traffic is set as a fraction of the cluster's capacity, instead of in ops/s
+ * @property {boolean} nemesis  whether a nemesis injects faults
+ * @property {import('./feed.js').News} [ending]  the last event, if the run is over and the browser has stored the page
  */
 
 /** The time between updates of the nodes' labels and the state table, in milliseconds. */
@@ -30,33 +35,48 @@ const TEXTS_MS = 150;
 
 /** @type {Setting} */
 const setting = JSON.parse(by('data').textContent ?? '');
+const offlinePage = setting.ending ? undefined : new OfflinePage();
 const calm = matchMedia('(prefers-reduced-motion: reduce)');
 const feed = new Feed(setting.nodes);
 const { recording } = feed;
 const clock = new Clock();
-/** @type {Set<Exchange>} */
-const exchanges = new Set();
+const carried = new Carried();
 const ask = new Ask({
   ...setting,
   running: () => setting.nodes.filter((node) => !stopOf(node, recording.faultsAt(feed.now()))),
-  exchanges: () => [...exchanges],
+  exchanges: () => (feed.news?.exchanges ?? []).map((exchange) => ({ ...exchange, body: parseBody(exchange.text) })),
   send,
+  refusesUsedValues: true,
 });
 const rate = new Rate(setting.load);
-const selected = new Selected(feed, setting.nodes);
+const selected = new Selected(feed, setting.nodes, setting.nemesis);
 const happenings = new Happenings(feed);
 const findings = new Findings();
 
 /** @type {import('./ask.js').Cluster['send']} */
 async function send(node, body) {
-  /** @type {Exchange} */
-  const exchange = { node, body };
-  exchanges.add(exchange);
-  const { isRefused, answer } = await post(`nodes/${encodeURIComponent(node)}`, body);
-  exchange.reply = JSON.stringify(answer);
-  if (!isRefused) return undefined;
-  exchanges.delete(exchange);
-  return answer.error;
+  const { ok, isTimeout, answer } = await post(`form/${encodeURIComponent(node)}`, body);
+  return ok || isTimeout ? undefined : answer.error;
+}
+
+/**
+ * @param {string} text  the body of a request
+ * @returns {Exchange['body']}
+ */
+function parseBody(text) {
+  return text.endsWith('…') ? {} : parseExact(text);
+}
+
+/** The requests and replies that the form lists, as JSON. */
+let listed = '[]';
+
+/** @param {import('./feed.js').News} news */
+function showExchanges({ exchanges }) {
+  const text = JSON.stringify(exchanges);
+  if (text === listed) return;
+  listed = text;
+  ask.show(ask.problem);
+  carried.follow(ask.sentValues());
 }
 
 /** @param {string} name */
@@ -77,10 +97,12 @@ feed.listeners.push((news) => {
   clock.show(news);
   ask.skip(news.figures.operations ?? 0);
   rate.show(news.traffic);
+  showExchanges(news);
   selected.show();
   happenings.show(news);
-  findings.show(news);
+  findings.show(news, feed.commands.some(({ command }) => command.do === 'stop'));
   legend();
+  if (news['is-over']) offlinePage?.store({ ...setting, ending: news });
 });
 feed.onLost = () => findings.showLost();
 
@@ -96,14 +118,6 @@ function legend() {
     sign.style.setProperty('--colour', colour);
     return element('span', {}, sign, kind);
   }), picture.stride > 1 ? `1 dot = ${picture.stride} messages` : 'hollow = reply');
-}
-
-/**
- * Returns the value from the request form that a message carries, if any.
- * @param {Message} message
- */
-function sentIn({ body }) {
-  return ask.sent.find((value) => body.includes(value));
 }
 
 /** The time of the last label update, and what the nodes knew at that time. */
@@ -135,8 +149,8 @@ function draw(at) {
     // While the run is paused, show only the messages that are still in flight.
     shows: (/** @type {Message} */ shown) => !isStopped || shown.ended === Infinity,
     // While the run is paused, dim the messages that carry none of the user's values.
-    isAside: (shown) => isStopped && ask.sent.length > 0 && !sentIn(shown),
-    label: (shown) => sentIn(shown) ?? (recording.nameOf(shown).word ? '' : valueOf(shown.body)),
+    isAside: (shown) => isStopped && carried.values.length > 0 && !carried.by(shown),
+    label: (shown) => carried.by(shown) || (recording.nameOf(shown).word ? '' : valueOf(shown.body)),
   });
   requestAnimationFrame(draw);
 }
@@ -148,11 +162,10 @@ by('heal').onclick = () => order({ do: 'heal' });
 toggle(by('lose'), feed, 'loss', (share) => ({ do: 'lose', share }));
 toggle(by('delay'), feed, 'delays', (share) => ({ do: 'delay', share, up_to_ms: 1000 }));
 toggle(by('duplicate'), feed, 'duplication', (share) => ({ do: 'duplicate', share }));
-by('stop').onclick = async () => {
-  if (!(await order({ do: 'stop' }))) return;
-  by('over').hidden = false;
-  write(by('over'), 'The run is ending: the cluster recovers for ten seconds, and the last operations follow.');
-};
+by('stop').onclick = () => order({ do: 'stop' });
+
+if (setting.ending) feed.take(setting.ending);
+else feed.connect();
 
 addEventListener('keydown', (event) => {
   const target = /** @type {Element} */ (event.target);

@@ -7,16 +7,16 @@ import { parseExact } from '../../report/assets/cluster/json.js';
 
 /**
  * Posts JSON to a URL relative to the page, and returns the parsed response. If the request fails, `ok` is false and
- * `answer.error` says why. `isRefused` means that the request certainly had no effect.
+ * `answer.error` says why. `isTimeout` means that the request ran, but got no reply.
  * @param {string} address
  * @param {unknown} body
  */
 export async function post(address, body) {
   try {
     const response = await fetch(address, { method: 'POST', body: JSON.stringify(body) });
-    return { ok: response.ok, isRefused: response.status >= 400 && response.status < 500, answer: parseExact(await response.text()) };
+    return { ok: response.ok, isTimeout: response.status === 504, answer: parseExact(await response.text()) };
   } catch {
-    return { ok: false, isRefused: false, answer: { error: 'The cluster does not answer: it has ended.' } };
+    return { ok: false, isTimeout: false, answer: { error: 'The cluster does not answer: it has ended.' } };
   }
 }
 

@@ -22,7 +22,7 @@ export class Rate {
     };
     const buttons = [/** @type {[string, number]} */ (['none', 0]), ...(isLoad ? LOADS : RATES)].map(([name, value]) =>
       element('button', { type: 'button', onclick: () => choose(value) }, name));
-    by('traffic').append(element('div', { className: 'row' }, this.rate, isLoad ? 'of the capacity' : 'operations a second'), element('div', { className: 'row' }, ...buttons));
+    by('traffic').append(element('div', { className: 'row' }, this.rate, isLoad ? 'of the capacity' : 'operations per second'), element('div', { className: 'row' }, ...buttons));
     by('traffic').onsubmit = (event) => event.preventDefault();
   }
 

@@ -2,6 +2,7 @@
 
 import { by, element, write } from '../../report/assets/cluster/dom.js';
 import { isCut } from '../../report/assets/cluster/sides.js';
+import { stopOf } from '../../report/assets/cluster/spots.js';
 import { order } from './orders.js';
 
 /** @typedef {import('./feed.js').Feed} Feed */
@@ -24,14 +25,17 @@ const DOES = {
   running: [['Kill', 'kill'], ['Pause', 'pause']],
   paused: [['Resume', 'resume'], ['Kill', 'kill']],
   killed: [['Restart', 'restart']],
+  crashed: [['Restart', 'restart']],
 };
 
 export class Selected {
   /**
    * @param {Feed} feed
    * @param {string[]} nodes
+   * @param {boolean} hasNemesis
    */
-  constructor(feed, nodes) {
+  constructor(feed, nodes, hasNemesis) {
+    this.hasNemesis = hasNemesis;
     this.feed = feed;
     this.nodes = nodes;
     /** @type {Chosen} */
@@ -56,6 +60,7 @@ export class Selected {
     if (key === this.shown) return;
     this.shown = key;
     by('selected').replaceChildren(...make(), element('p', { className: 'problem', role: 'alert' }));
+    if (this.feed.news?.['is-over']) for (const shown of by('selected').querySelectorAll('button')) shown.disabled = true;
   }
 
   /** @returns {[string, () => Node[]]} */
@@ -72,15 +77,24 @@ export class Selected {
    */
   node(name) {
     const isNode = this.nodes.includes(name);
-    const stops = this.feed.recording.faultsAt(this.feed.now()).filter(({ nodes }) => nodes.includes(name));
-    const state = stops.some((stop) => stop.name === 'kill') ? 'killed' : stops.length ? 'paused' : 'running';
+    const faults = this.feed.recording.faultsAt(this.feed.now());
+    const state = stopOf(name, faults) || 'running';
+    const report = state === 'crashed' ? this.feed.news?.nodes[name]?.crash?.report : '';
     const rest = this.nodes.filter((other) => other !== name);
-    return [`${name} ${state}`, () => (isNode ? [
-      element('h2', {}, `${name} is ${state}`),
+    const isCutOff = rest.length > 0 && rest.every((other) => isCut(faults, name, other) && isCut(faults, other, name));
+    return [`${name} ${state} ${isCutOff} ${report}`, () => (isNode ? [
+      element('h2', {}, state === 'crashed' ? `${name} has crashed` : `${name} is ${state}`),
       element('div', { className: 'row' }, ...DOES[state].map(([text, what]) => button(text, { do: what, node: name })),
-        rest.length ? button('Cut off', { do: 'cut', groups: [[name], rest] }) : null),
+        ...(isCutOff ? this.heal() : rest.length ? [button('Cut off', { do: 'cut', groups: [[name], rest] })] : [])),
+      ...(report ? [element('pre', { className: 'why' }, report)] : []),
       this.log(name),
     ] : [element('h2', {}, name), element('p', { className: 'quiet' }, 'A service of the harness: it always runs.')])];
+  }
+
+  /** Returns the button that ends a cut, and a note on what else it does. */
+  heal() {
+    const note = this.hasNemesis ? 'Heal ends the network faults from commands. The nemesis ends its own.' : 'Heal ends all network faults.';
+    return [button('Heal', { do: 'heal' }), element('small', { className: 'quiet' }, note)];
   }
 
   /**
@@ -99,6 +113,7 @@ export class Selected {
         text.scrollTop = text.scrollHeight;
       } catch {
         // The top of the page says that Eddy has ended or is lost. The last lines stay.
+        if (text.textContent === '…') write(text, 'Eddy does not answer. The log is in the directory node-logs of the run.');
       }
       setTimeout(read, 1000);
     };
@@ -120,7 +135,7 @@ export class Selected {
     const isBetweenNodes = [a, b].every((name) => this.nodes.includes(name));
     return [`${a} ${b} ${state}`, () => [
       element('h2', {}, `${a} – ${b} ${state}`),
-      isBetweenNodes ? element('div', { className: 'row' }, button('Cut', { do: 'cut', groups: [[a], [b]] }),
+      there || back ? element('div', { className: 'row' }, ...this.heal()) : isBetweenNodes ? element('div', { className: 'row' }, button('Cut', { do: 'cut', groups: [[a], [b]] }),
         button(`Only ${a} → ${b}`, { do: 'cut', groups: [[a], [b]], one_way: true }),
         button(`Only ${b} → ${a}`, { do: 'cut', groups: [[b], [a]], one_way: true }))
         : element('p', { className: 'quiet' }, 'Links to services cannot be cut.'),

@@ -6,7 +6,9 @@
 
 mod browser;
 mod cluster;
+mod cluster_state;
 mod page_state;
+mod unique_values;
 
 use serde_json::{Value as Json, json};
 
@@ -146,6 +148,18 @@ fn idle_cluster_keeps_running_and_warns_about_an_unchecked_request() {
     assert!(text.contains("no checker counts the request"), "{text}");
 }
 
+#[test]
+fn missing_program_is_reported_without_an_address() {
+    let output = Eddy::new().command("live -w echo --bin ./missing").output();
+    let output = output.expect("eddy can be run");
+    let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
+    assert!(!output.status.success());
+    assert!(
+        text.contains("missing") && !text.contains("http://"),
+        "{text}"
+    );
+}
+
 /// A browser opens at most six connections per server. If each tab kept a connection open, the ninth tab in this test
 /// could not load.
 #[test]
@@ -178,7 +192,7 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     // With `exit`, the node exits on its fifth request.
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 50 -- exit");
     cluster.wait_until("the node ended by itself", |state| {
-        state["nodes"]["n0"]["state"] == "killed"
+        state["nodes"]["n0"]["state"] == "crashed"
     });
     assert_eq!(
         cluster

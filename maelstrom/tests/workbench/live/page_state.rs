@@ -14,7 +14,7 @@ fn wait_for_events(page: &mut Browser) {
 }
 
 /// Waits until the verdict's badge has this text, and checks whether the page says that it has lost Eddy.
-fn expect_status(page: &mut Browser, badge: &str, is_lost: bool) {
+pub(super) fn expect_status(page: &mut Browser, badge: &str, is_lost: bool) {
     page.wait_until(
         badge,
         &format!(
@@ -25,7 +25,7 @@ fn expect_status(page: &mut Browser, badge: &str, is_lost: bool) {
 }
 
 /// Opens the page of a broadcast cluster, and the page's request form.
-fn open_broadcast(eddy: &Eddy, is_simulated: bool) -> Option<(Cluster, Browser)> {
+pub(super) fn open_broadcast(eddy: &Eddy, is_simulated: bool) -> Option<(Cluster, Browser)> {
     let mode = if is_simulated { " --simulate" } else { "" };
     let options = format!("--node-count 1 --rate 5{mode}");
     let (cluster, mut page) = start_with_browser(eddy, "broadcast", &options)?;
@@ -49,7 +49,7 @@ fn seek(page: &mut Browser, seconds: u32) {
 }
 
 /// Sends a request with the form, and waits until the top entry of the list of replies contains `expected`.
-fn send(page: &mut Browser, field: &str, text: &str, expected: &str) {
+pub(super) fn send(page: &mut Browser, field: &str, text: &str, expected: &str) {
     page.type_into(&format!("#ask [name={field}]"), text);
     page.click("#ask button", "Send");
     page.wait_until(
