@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::Args;
 use eddy_harness::tools::stderr::eprint_line;
+use eddy_inspect::drawing::Layout;
 use serde_json::Value as Json;
 
 use super::console::print;
@@ -184,7 +185,7 @@ fn write_files(options: &RankOptions, rankings: &[Ranking]) -> Result<()> {
     for ranking in rankings {
         let default_file = Path::new("store/rank").join(ranking.chart_file_name());
         let file = options.svg.clone().unwrap_or(default_file);
-        write_file(&file, &ranking.to_svg())?;
+        write_file(&file, &ranking.to_svg(Layout::Wide))?;
         charts.push(file.display().to_string());
     }
     let mut text = match &charts[..] {

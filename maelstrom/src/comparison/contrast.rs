@@ -239,11 +239,7 @@ impl<'a> Contrast<'a> {
 impl Change {
     /// Returns the largest difference that does not matter, by convention. The manual and the legend state these.
     pub(crate) fn threshold(&self) -> f64 {
-        match &self.metric {
-            metric if is_latency(metric) => latency_threshold(self.baseline),
-            Metric::Ok => 0.01 * self.baseline,
-            _ => MESSAGES_THRESHOLD_SHARE * self.baseline.abs(),
-        }
+        threshold(&self.metric, self.baseline)
     }
 
     /// Returns by how much the program is worse than its baseline. A gain is negative.
@@ -339,6 +335,15 @@ fn is_latency(metric: &Metric) -> bool {
     match metric {
         Metric::Workload(name) => name.ends_with("-ms"),
         _ => matches!(metric, Metric::Latency(..) | Metric::Lag),
+    }
+}
+
+/// Returns the largest difference from a value of `metric` that does not matter, by convention.
+pub(crate) fn threshold(metric: &Metric, value: f64) -> f64 {
+    match metric {
+        metric if is_latency(metric) => latency_threshold(value),
+        Metric::Ok => 0.01 * value,
+        _ => MESSAGES_THRESHOLD_SHARE * value.abs(),
     }
 }
 

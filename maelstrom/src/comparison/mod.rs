@@ -9,7 +9,7 @@ mod series;
 mod statistics;
 
 pub(crate) use contrast::{
-    Change, Contrast, LARGE_FACTOR, Trend, Uncertainty, latency_threshold, ratio,
+    Change, Contrast, LARGE_FACTOR, Trend, Uncertainty, latency_threshold, ratio, threshold,
 };
 pub(crate) use grid::Grid;
 pub(crate) use lead::Lead;

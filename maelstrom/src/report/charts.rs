@@ -1,52 +1,47 @@
 //! Draws the charts that a workload defines, all in the same style. There are three kinds: line charts, span charts
 //! (rows of time intervals) and distributions.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use eddy_harness::cluster::trace::FaultInterval;
+use maud::Html;
 
 use super::distribution;
-use super::plot::{COLORS, Plot, Scale, Series, draw_x_ticks, fault_color, new_canvas};
-use crate::chart::{self, Chart, Span};
-use eddy_harness::tools::svg::Svg;
+use super::plot::{COLORS, Layer, Plot, Scale, Series, render_layouts, spans};
+use crate::chart::{self, Chart};
 
-// The layout of a span chart, in pixels: the edges of the plot area, and the height of one row.
-const LEFT: f64 = 92.0;
-const RIGHT: f64 = 980.0;
-const TOP: f64 = 46.0;
-const ROW_HEIGHT: f64 = 24.0;
-
-/// The approximate width of one character in a label, in pixels.
-const CHARACTER_WIDTH: f64 = 6.4;
-
-/// Draws a chart as SVG. `end` is the time at which the run ended. Returns `None` if there is nothing to draw.
-pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<String> {
-    match chart {
+/// Renders a chart. `end` is the time at which the run ended. Returns `None` if there is nothing to draw.
+pub(super) fn render(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<Html> {
+    let plot = match chart {
         Chart::Lines {
             title,
             unit,
             series,
             marks,
-        } => draw_line_chart(title, unit, series, marks, end, faults),
-        Chart::Spans { title, spans } => draw_span_chart(title, spans, end, faults),
+        } => plot_lines(title, unit, series, marks, end, faults)?,
         Chart::Distribution {
             title,
             unit,
             groups,
-        } => distribution::draw(title, unit, groups),
-        _ => None,
-    }
+        } => distribution::plot(title, unit, groups)?,
+        Chart::Spans { title, spans } if !spans.is_empty() => {
+            return Some(render_layouts(|layout| {
+                spans::draw(title, spans, end, faults, layout)
+            }));
+        }
+        _ => return None,
+    };
+    Some(render_layouts(|layout| plot.to_svg(layout)))
 }
 
-fn draw_line_chart(
+fn plot_lines<'a>(
     title: &str,
     unit: &str,
     series: &[chart::Series],
     marks: &[chart::Mark],
     end: Duration,
-    faults: &[FaultInterval],
-) -> Option<String> {
+    faults: &'a [FaultInterval],
+) -> Option<Plot<'a>> {
     if series.iter().all(|line| line.points.is_empty()) {
         return None;
     }
@@ -70,24 +65,27 @@ fn draw_line_chart(
             // In a step chart, the last value holds until the end of the run.
             points.push((end.as_secs_f64().max(last_time), last_value));
         }
-        let plot_series = Series {
+        let series = Series {
             name: line.name.clone(),
             color: COLORS[index % COLORS.len()],
-            // Colors repeat if there are many lines. `draw_curve` draws a dashed line if `shape_index` is nonzero, so
-            // that lines of the same color can be told apart.
+            // Colors repeat if there are many lines. A curve is dashed if `shape_index` is nonzero, so that
+            // lines of the same color can be told apart.
             shape_index: index / COLORS.len(),
             points,
             ..Series::default()
         };
-        plot.draw_curve(&plot_series, line.stepped);
-    }
-    for mark in marks {
-        plot.mark_event(mark.at, &mark.label, mark.operation);
+        plot.layers.push(Layer::Curve {
+            series,
+            is_stepped: line.stepped,
+        });
     }
     if !marks.is_empty() {
-        plot.add_event_legend(&common_words(marks));
+        plot.layers.push(Layer::Events {
+            name: common_words(marks),
+            marks: marks.to_vec(),
+        });
     }
-    Some(plot.finish())
+    Some(plot)
 }
 
 /// Returns the words that appear in every mark's label. A *mark* highlights an event on the time axis. The legend uses
@@ -100,71 +98,6 @@ fn common_words(marks: &[chart::Mark]) -> String {
     let words = marks.first().map_or("", |mark| &mark.label).split(' ');
     let common: Vec<&str> = words.filter(is_common).collect();
     common.join(" ")
-}
-
-/// Draws a chart of time spans, with one row for each distinct `Span::row`.
-fn draw_span_chart(
-    title: &str,
-    spans: &[Span],
-    end: Duration,
-    faults: &[FaultInterval],
-) -> Option<String> {
-    if spans.is_empty() {
-        return None;
-    }
-    // Sort the rows by name length and then by name, so that `n9` comes before `n10`.
-    let mut spans_by_row: BTreeMap<(usize, &str), Vec<&Span>> = BTreeMap::new();
-    for span in spans {
-        spans_by_row
-            .entry((span.row.len(), span.row.as_str()))
-            .or_default()
-            .push(span);
-    }
-    let last_span_end = spans.iter().map(|span| span.to).max().unwrap_or(end);
-    let scale = Scale::linear(last_span_end.max(end).as_secs_f64().max(0.001));
-    let x_of = |at: Duration| LEFT + scale.position_of(at.as_secs_f64()) * (RIGHT - LEFT);
-    let bottom = TOP + ROW_HEIGHT * spans_by_row.len() as f64;
-    let mut svg = new_canvas(title, bottom + 48.0, &[]);
-    svg.text("title", (LEFT, 26.0), title);
-    for fault in faults {
-        let from = x_of(fault.from);
-        let to = x_of(fault.to).max(x_of(fault.from) + 1.0);
-        let rect = svg.rect("fault", (from, TOP), (to, bottom));
-        rect.with("fill", fault_color(&fault.name))
-            .close_with_children(|svg| {
-                svg.add_tooltip(&format!("{}\n{}", fault.name, fault.place))
-            });
-    }
-    for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
-        let y = TOP + ROW_HEIGHT * index as f64;
-        // The first argument is a CSS class. The class "end" right-aligns the text.
-        svg.text("end", (LEFT - 8.0, y + 16.0), name);
-        svg.line("grid", (LEFT, y + ROW_HEIGHT), (RIGHT, y + ROW_HEIGHT));
-        for span in spans {
-            draw_span(&mut svg, span, [x_of(span.from), x_of(span.to)], y);
-        }
-    }
-    draw_x_ticks(&mut svg, scale, [LEFT, RIGHT], bottom);
-    svg.text("mid", ((LEFT + RIGHT) / 2.0, bottom + 40.0), "time (s)");
-    Some(svg.finish())
-}
-
-/// Draws a span as a bar in the row whose top edge is at `y`. A span that is part of an anomaly (`span.wrong`) is
-/// highlighted.
-fn draw_span(svg: &mut Svg, span: &Span, [left, right]: [f64; 2], y: f64) {
-    let class = if span.wrong { "span wrong" } else { "span" };
-    let width = (right - left).max(1.5);
-    let [from, to] = [span.from, span.to].map(|at| at.as_secs_f64());
-    let rect = svg.rect(class, (left, y + 3.0), (left + width, y + ROW_HEIGHT - 3.0));
-    rect.close_with_children(|svg| {
-        svg.add_tooltip(&format!(
-            "{}: {} from {from:.3} to {to:.3} s",
-            span.row, span.label
-        ))
-    });
-    if CHARACTER_WIDTH * span.label.chars().count() as f64 + 6.0 < width {
-        svg.text("in-span", (left + 4.0, y + 16.0), &span.label);
-    }
 }
 
 #[cfg(test)]
@@ -190,7 +123,7 @@ mod tests {
                 operation: Some(7),
             }],
         };
-        let text = draw(&chart, 2 * SECOND, &[]).unwrap();
+        let text = render(&chart, 2 * SECOND, &[]).unwrap().into_string();
         assert!(
             text.contains("timeline.html#i7") && text.contains("oversold"),
             "{text}"
@@ -198,34 +131,19 @@ mod tests {
         assert!(text.contains("data-name=\"p0\""), "{text}");
         assert_eq!(
             text.matches(">oversold<").count(),
-            1,
-            "in the legend: {text}"
+            2,
+            "in the legend of each layout: {text}"
         );
-        // The line reaches the right edge of the plot area, which is at x = 812 in a line chart.
-        assert!(text.contains("L812 "), "{text}");
+        // The line reaches the right edge of the plot area, which is at x = 856 in the wide layout.
+        assert!(text.contains("L856 "), "{text}");
     }
 
     #[test]
-    fn span_chart_sorts_rows_and_highlights_wrong_spans() {
-        let span = |row: &str, wrong| Span {
-            row: row.to_owned(),
-            label: "term 1".to_owned(),
-            from: Duration::ZERO,
-            to: SECOND,
-            wrong,
-        };
-        let spans = vec![span("n10", false), span("n9", true), span("n9", false)];
-        let chart = Chart::Spans {
-            title: "Tenures".to_owned(),
-            spans,
-        };
-        let text = draw(&chart, 2 * SECOND, &[]).unwrap();
-        assert_eq!(text.matches("class=\"span wrong\"").count(), 1);
-        assert!(text.find(">n9<").unwrap() < text.find(">n10<").unwrap());
+    fn chart_without_spans_is_left_out() {
         let empty = Chart::Spans {
             title: String::new(),
             spans: Vec::new(),
         };
-        assert_eq!(draw(&empty, SECOND, &[]), None);
+        assert!(render(&empty, SECOND, &[]).is_none());
     }
 }

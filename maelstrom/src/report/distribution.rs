@@ -1,7 +1,7 @@
 //! Plots the distribution of one or more groups of samples. Each group gets a cumulative distribution curve, a
 //! histogram and a box plot. All groups share the same axes.
 
-use super::plot::{COLORS, Plot, Scale, Series};
+use super::plot::{COLORS, Layer, Plot, Scale, Series};
 use crate::chart::Group;
 use crate::history::quantile;
 
@@ -14,8 +14,8 @@ const CURVE_POINTS: usize = 400;
 /// The x-axis is logarithmic if the largest sample is more than this many times the smallest positive sample.
 const MAX_RATIO_FOR_LINEAR_AXIS: f64 = 50.0;
 
-/// Draws the non-empty groups, and returns the plot as SVG. Returns `None` if there are no samples.
-pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> {
+/// Plots the non-empty groups. Returns `None` if there are no samples.
+pub(super) fn plot(title: &str, unit: &str, groups: &[Group]) -> Option<Plot<'static>> {
     let mut groups = groups.to_vec();
     groups.retain(|group| !group.samples.is_empty());
     if groups.is_empty() {
@@ -23,14 +23,8 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
     }
     let scale = choose_scale(groups.iter().flat_map(|group| &group.samples).copied());
     let label = if unit.is_empty() { "value" } else { unit };
-    let y_axis = ("cumulative % of samples", Scale::linear(100.0));
-    let mut plot = Plot::with_axes(
-        title,
-        (label, scale),
-        y_axis,
-        // The top margin, in pixels. It has room for one box plot per group.
-        20.0 * groups.len() as f64 + 8.0,
-    );
+    let y_axis = ("cumulative % of samples".to_owned(), Scale::linear(100.0));
+    let mut plot = Plot::with_axes(title, (label.to_owned(), scale), y_axis);
     for (index, Group { name, samples }) in groups.iter_mut().enumerate() {
         samples.sort_unstable_by(f64::total_cmp);
         let color = COLORS[index % COLORS.len()];
@@ -40,14 +34,18 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
             points,
             ..Series::default()
         };
-        plot.fill_area(&series(histogram(samples, scale)));
-        // `true` draws the curve as a staircase.
-        plot.draw_curve(&series(cumulative_distribution(samples)), true);
         let quantiles = [0.0, 0.25, 0.5, 0.75, 1.0]
             .map(|fraction| quantile(samples, fraction).expect("every group has samples"));
-        plot.draw_box_plot(color, index, quantiles);
+        plot.layers.extend([
+            Layer::Area(series(histogram(samples, scale))),
+            Layer::Curve {
+                series: series(cumulative_distribution(samples)),
+                is_stepped: true,
+            },
+            Layer::BoxPlot { color, quantiles },
+        ]);
     }
-    Some(plot.finish())
+    Some(plot)
 }
 
 /// Returns a logarithmic scale if the samples span a wide range, and otherwise a linear scale from 0.
@@ -147,6 +145,6 @@ mod tests {
         let curve = cumulative_distribution(&samples);
         assert!(curve.len() <= CURVE_POINTS + 3);
         assert_eq!(curve.last(), Some(&(9999.0, 100.0)));
-        assert_eq!(draw("", "ms", &[]), None);
+        assert!(plot("", "ms", &[]).is_none());
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Htm
 /// Renders an explanation's diagram without buttons or a list of events. A page renders its main anomaly with
 /// `render_figure`, and any other anomalies with this function.
 pub(super) fn render_static_diagram(explanation: &Explanation) -> Html {
-    html! { div.story { (render_layouts(explanation)) } }
+    html! { figure.story { (render_layouts(explanation)) } }
 }
 
 /// Renders the diagram in both layouts. The page shows the layout that fits the screen.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use eddy_harness::cluster::trace::{FaultInterval, Timing, timings};
 
-use super::plot::{Plot, Scale, Series};
+use super::plot::{Layer, Plot, Scale, Series};
 use crate::history::{History, Kind, quantile};
 
 /// The quantiles to draw, with their colors.
@@ -89,26 +89,29 @@ impl<'a> Timings<'a> {
 }
 
 /// Plots one point per operation: its invocation time and its latency.
-pub(super) fn draw_each_latency(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+pub(super) fn plot_each_latency<'a>(
+    timings: &Timings<'_>,
+    faults: &'a [FaultInterval],
+) -> Plot<'a> {
     let end = timings.end;
     let scale = timings.scale;
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
     for (series, series_timings) in timings.by_function_and_outcome() {
-        plot.draw_points(&Series {
+        plot.layers.push(Layer::Points(Series {
             points: series_timings
                 .iter()
                 .map(|timing| (timing.start_secs, timing.latency_ms))
                 .collect(),
             operations: series_timings.iter().map(|timing| timing.index).collect(),
             ..series
-        });
+        }));
     }
-    plot.finish()
+    plot
 }
 
 /// Plots latency quantiles for each time window. An operation belongs to the window in which it started.
-pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+pub(super) fn plot_quantiles<'a>(timings: &Timings<'_>, faults: &'a [FaultInterval]) -> Plot<'a> {
     let window_secs = window_seconds(timings, MAELSTROM_WINDOW_SECONDS);
     let title = format!("Latency: quantiles over {window_secs} s");
     let end = timings.end;
@@ -131,10 +134,14 @@ pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) ->
                 ..Series::default()
             };
             // Connect only the points of adjacent windows, so that an empty window leaves a gap.
-            plot.draw_connected_points(&series, 1.5 * window_secs);
+            let line = Layer::Line {
+                series: series.clone(),
+                max_gap: 1.5 * window_secs,
+            };
+            plot.layers.extend([line, Layer::Points(series)]);
         }
     }
-    plot.finish()
+    plot
 }
 
 /// Returns the midpoint (in seconds) and the sorted latencies of each window. Skips windows in which no operation

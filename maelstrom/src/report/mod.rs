@@ -31,7 +31,7 @@ mod maelstrom;
 mod messages;
 pub(crate) mod modules;
 pub(crate) mod page;
-mod plot;
+pub(crate) mod plot;
 mod rate;
 mod timeline;
 
@@ -50,6 +50,7 @@ pub(crate) use builds::{
 use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::cluster::trace::{FaultInterval, Phase, fault_intervals};
 use eddy_harness::run::store::{NET_JOURNAL, RunDirectory};
+use eddy_inspect::drawing::Layout;
 use eddy_inspect::recording::Recording;
 pub(crate) use index::update_answer;
 pub(crate) use maelstrom::write_maelstrom_report;
@@ -57,6 +58,7 @@ pub(crate) use messages::render_player_page;
 
 use self::latency::Timings;
 use self::links::Links;
+use self::plot::Plot;
 use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
@@ -132,7 +134,7 @@ fn write_files(
             let write_result = write_file(directory, "timeline.html", &timeline);
             // Free the timeline, so that the plots can reuse its memory.
             drop(timeline);
-            (write_result, draw_plots(history, faults))
+            (write_result, standard_plots(history, faults))
         });
         let player_result = write_player(directory, run, trace);
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
@@ -146,7 +148,8 @@ fn write_files(
     if let Some(table) = messages {
         write_or_warn("messages.svg", &lamport::draw_diagram(table));
     }
-    let [raw_latency_plot, quantiles_plot, rate_plot] = &plots;
+    let [raw_latency_plot, quantiles_plot, rate_plot] =
+        &plots.each_ref().map(|plot| plot.to_svg(Layout::Wide));
     let raw_latency_error = write_or_warn("latency-raw.svg", raw_latency_plot);
     let quantiles_error = write_or_warn("latency-quantiles.svg", quantiles_plot);
     let rate_error = write_or_warn("rate.svg", rate_plot);
@@ -173,13 +176,13 @@ fn write_files(
     ]
 }
 
-/// Draws the plots of raw latencies, latency quantiles and the rate, in that order.
-fn draw_plots(history: &History, faults: &[FaultInterval]) -> [String; 3] {
+/// Returns the plots of raw latencies, latency quantiles and the rate, in that order.
+fn standard_plots<'a>(history: &History, faults: &'a [FaultInterval]) -> [Plot<'a>; 3] {
     let timings = Timings::from_history(history);
     [
-        latency::draw_each_latency(&timings, faults),
-        latency::draw_quantiles(&timings, faults),
-        rate::draw_rate(&timings, faults),
+        latency::plot_each_latency(&timings, faults),
+        latency::plot_quantiles(&timings, faults),
+        rate::plot_rate(&timings, faults),
     ]
 }
 
@@ -215,7 +218,7 @@ fn write_player(directory: &Path, run: &Run, trace: &RunTrace) -> Result<()> {
 fn write_index(
     directory: &Path,
     inputs: &PageInputs<'_>,
-    plots: &[String; 3],
+    plots: &[Plot<'_>],
     pending_files: &[&str],
 ) -> Result<()> {
     let mut files = file_names(directory)?;

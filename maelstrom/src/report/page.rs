@@ -42,12 +42,23 @@ pub(super) fn nav(current: &str, has_messages: bool) -> Html {
     let exists = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {
         nav {
-            a href="../../" title="The list of runs, where eddy serve shows them" { "all runs" }
+            (link_into_store("../../", "all runs"))
             @for (file, name) in RUN_PAGES.into_iter().filter(exists) {
                 @if file == current { b { (name) } } @else { a href=(file) { (name) } }
             }
         }
     }
+}
+
+/// Renders a link from a run's page to something else in the store. A run's directory may be shared without the rest, so
+/// this is plain text until `eddy serve` [activates](activate_store_links) it.
+pub(super) fn link_into_store(url: &str, text: &str) -> Html {
+    html! { a data-store-href=(url) { (text) } }
+}
+
+/// Turns each [`link_into_store`] of a page into a real link. Text from a node cannot match, because its `<` is escaped.
+pub(super) fn activate_store_links(page: &str) -> String {
+    page.replace("<a data-store-href=", "<a href=")
 }
 
 /// Renders a navigation bar whose only link leads to the list of runs.

@@ -6,14 +6,14 @@ use std::time::Duration;
 use eddy_harness::cluster::trace::{FaultInterval, Timing};
 
 use super::latency::{Timings, window_seconds};
-use super::plot::{Plot, Scale, Series};
+use super::plot::{Layer, Plot, Scale, Series};
 
 /// The usual length of the time windows over which throughput is averaged. Maelstrom always uses this length. Eddy uses
 /// shorter windows for short runs, and longer windows for very long runs.
 const USUAL_WINDOW_SECONDS: f64 = 10.0;
 
-/// Draws the throughput over time, and returns the plot as SVG.
-pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
+/// Plots the throughput over time.
+pub(super) fn plot_rate<'a>(timings: &Timings<'_>, faults: &'a [FaultInterval]) -> Plot<'a> {
     let window_secs = window_seconds(timings, USUAL_WINDOW_SECONDS);
     let series = timings
         .by_function_and_outcome()
@@ -28,10 +28,16 @@ pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     let scale = Scale::linear_from_zero(max_value);
     let label = "operations per second";
     let mut plot = Plot::over_time(&title, label, timings.end, scale, faults);
-    for series in &all_series {
-        plot.draw_line_with_nonzero_markers(series);
+    for series in all_series {
+        let mut nonzero = series.clone();
+        nonzero.points.retain(|(_, rate)| *rate > 0.0);
+        let line = Layer::Line {
+            series,
+            max_gap: f64::INFINITY,
+        };
+        plot.layers.extend([line, Layer::Points(nonzero)]);
     }
-    plot.finish()
+    plot
 }
 
 /// Returns one point per window, including empty windows. A point's x value is the middle of the window, in seconds.

@@ -24,6 +24,7 @@ mod maelstrom_scripts;
 mod manual;
 mod one_build;
 mod open_files;
+mod pages;
 mod processes;
 mod progress;
 mod ranking;

@@ -58,8 +58,8 @@ fn all_has_a_table_and_a_chart_for_each_challenge_in_every_format() {
             "{title}"
         );
     }
-    assert_eq!(page.matches("<img src=\"data:").count(), 4);
-    assert_eq!(page.matches("src=").count(), 4);
+    assert_eq!(page.matches("<div class=\"chart\">").count(), 4);
+    assert_eq!(page.matches("src=").count(), 0);
     let json = run_eddy_json(&dir, "rank all --json", 0);
     assert_eq!(json[0]["challenges"], json!(["3d", "3e"]));
     assert_eq!(json.as_array().unwrap().len(), 4);

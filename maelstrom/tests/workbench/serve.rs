@@ -13,15 +13,15 @@ use super::live::Browser;
 use super::processes::{Eddy, wait_for};
 
 /// A running `eddy serve`. Dropping it kills the process.
-struct Server {
+pub(crate) struct Server {
     child: Child,
     /// The host and port on which the server listens.
-    address: String,
+    pub address: String,
 }
 
 impl Server {
     /// Starts a server by running `script` in a shell. In the script, `$0` is the path of the `eddy` executable.
-    fn start(eddy: &Eddy, script: &str) -> Server {
+    pub(crate) fn start(eddy: &Eddy, script: &str) -> Server {
         std::fs::create_dir_all(eddy.path("store")).expect("a directory can be made");
         let mut command = Command::new("/bin/sh");
         command
@@ -119,13 +119,13 @@ fn browser_can_filter_runs_and_list_messages() {
     let server = Server::start(&eddy, r#"exec "$0" serve --port 0"#);
     browser.navigate(&format!("http://{}/", server.address));
     browser.wait_until_ready();
-    for (text, count) in [("ann valid", 1), ("invalid", 0)] {
+    for (text, count) in [("ann valid", "1 run"), ("invalid", "0 runs")] {
         browser.evaluate(&format!(
             "{{ const filter = document.getElementById('filter'); filter.value = '{text}'; filter.dispatchEvent(new Event('input')); }}"
         ));
         browser.wait_until(
             text,
-            &format!("document.getElementById('count').textContent === '{count} runs'"),
+            &format!("document.getElementById('count').textContent === '{count}'"),
         );
     }
     let href = browser.evaluate("document.querySelector('#runs a').href");

@@ -7,7 +7,6 @@
 //! `data-event` attribute identifies the event.
 
 mod cycle;
-pub mod frontier;
 mod grid;
 mod pen;
 mod placement;

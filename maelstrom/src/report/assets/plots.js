@@ -83,7 +83,7 @@ function watch(plot, tip) {
       `${xLabel.replace(/\(.*/, '')} ${rounded(xValue((near.x - left) / (right - left)))}${unit(xLabel)}`,
       `${rounded(yValue((bottom - near.y) / (bottom - top)))}${unit(yLabel) || ` ${yLabel}`}`,
     ];
-    tip.textContent = `${near.path.dataset.name}: ${values.join(', ')}${near.operation ? `, operation ${near.operation}` : ''}`;
+    tip.textContent = `${near.path.dataset.name}: ${values.join(', ')}`;
     tip.style.left = `${Math.min(event.clientX + 14, innerWidth - tip.offsetWidth - 8)}px`;
     tip.style.top = `${event.clientY + 16}px`;
   });

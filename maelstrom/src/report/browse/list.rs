@@ -1,14 +1,13 @@
 //! Renders the web page that lists the stored runs.
 
-use eddy_harness::analysis::ending::Conclusion;
 use eddy_harness::run::store::RunRecord;
-use eddy_harness::tools::text::rounded;
+use eddy_harness::tools::text::{counted, rounded};
 use maud::{Html, html};
 
 use super::run::ListedRun;
 use crate::report::modules::{self, Module};
-use crate::report::page::badge;
-use crate::results::{Metric, SuiteStatus};
+use crate::report::page::{badge, percent_encode};
+use crate::results::Metric;
 use crate::spec::SuiteTag;
 use crate::stored::StoredRun;
 
@@ -16,9 +15,9 @@ use crate::stored::StoredRun;
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
 
 /// The page's JavaScript modules. `list.js` filters and sorts the list, and lets the user compare two selected runs.
-const MODULES: [Module; 2] = files! {
+const MODULES: [Module; 3] = files! {
     "../assets/list": "list.js";
-    "../assets/player": "choices.js";
+    "../assets/player": "choices.js" "units.js";
 };
 
 /// Renders a table of `runs` with its controls.
@@ -29,13 +28,13 @@ pub(super) fn render(runs: &[ListedRun]) -> Html {
     let columns = StoredRun::latency_columns(runs.iter().map(|run| &run.stored));
     html! {
         p.controls {
-            input #filter type="search" placeholder="test, label, program, workload, verdict, option …"
+            input #filter type="search" placeholder="test, label, program, workload, outcome, option …"
                 autocomplete="off" aria-label="Filter the runs";
-            output #count { (runs.len()) " runs" }
+            output #count { (counted(runs.len(), "run")) }
             button #compare disabled title="The older run is the baseline" { "Compare two selected runs" }
             a href="/students" { "Who has solved what" }
         }
-        div.scroll {
+        main {
             table #runs {
                 thead { tr {
                     th { span.unseen { "compare" } } th { "run" } th { "who" } th { "test" } th { "outcome" }
@@ -57,7 +56,7 @@ fn render_row(run: &ListedRun, columns: &[Metric]) -> Html {
         tr {
             td { input type="checkbox" value=(run.path) autocomplete="off" aria-label={ "Compare " (run.path) }; }
             td data-sort=(run.directory_name()) {
-                a href={ "/" (run.path) "/" } { b { (stored.workload) } " " (run.formatted_start_time()) }
+                a href={ "/" (percent_encode(&run.path)) "/" } { b { (stored.workload) } " " (run.formatted_start_time()) }
                 div.quiet { (run.description()) @if let Some(seed) = seed { ", seed " (seed) } }
             }
             td {
@@ -66,12 +65,18 @@ fn render_row(run: &ListedRun, columns: &[Metric]) -> Html {
             }
             td { @if let Some(names) = SuiteTag::format_names(&stored.tags) { b { (names) } } }
             td {
-                @match stored.assessments.iter().map(|assessment| assessment.status).max() {
-                    // The verdict of one run would hide that its test is not solved.
-                    Some(status) if status != SuiteStatus::Solved && stored.result.as_ref().is_some_and(|run| run.conclusion() == Conclusion::Passed && !run.has_only_late_values()) => {
-                        (badge(&status.label().to_lowercase())) " " span.quiet { "this run is valid" }
+                // The verdict of one run would hide how its test has ended.
+                @for assessment in &stored.assessments {
+                    @let status = assessment.status.label().to_lowercase();
+                    div data-status=(status) {
+                        @if stored.assessments.len() > 1 { (assessment.tag.suite.short_name()) " " }
+                        (badge(&status))
                     }
-                    _ => (badge(stored.label())),
+                }
+                @if stored.assessments.is_empty() {
+                    (badge(stored.label()))
+                } @else {
+                    div.quiet { "this run: " (stored.label()) }
                 }
                 @for note in stored.cause().into_iter().chain(stored.assessment_notes()) { div.cause { (note) } }
             }

@@ -204,7 +204,12 @@ fn serve_file(full_path: &Path) -> Result<Response> {
     let stored_bytes = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
     // If an earlier version of Eddy wrote this page, try to regenerate the page. The stored file is the fallback.
     let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
-    let body = regenerated.map_or(stored_bytes, String::into_bytes);
+    let mut body = regenerated.map_or(stored_bytes, String::into_bytes);
+    if content_type == HTML
+        && let Ok(page) = str::from_utf8(&body)
+    {
+        body = page::activate_store_links(page).into_bytes();
+    }
     Ok(Response::with_body(content_type, body))
 }
 

@@ -24,7 +24,7 @@ use crate::table::Table;
 
 /// The style sheet of the page.
 pub(super) const STYLE: &str =
-    "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
+    "td .quiet { white-space: nowrap; } .cause { max-width: 18rem; font-size: .9rem; }";
 
 /// How an attempt has ended, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -142,9 +142,13 @@ impl<'a> Attempt<'a> {
         attempt
     }
 
-    fn to_markup(&self) -> Html {
+    fn to_markup(&self, test: Test<'_>) -> Html {
+        let outcome = match (self.status, test) {
+            (Status::Solved, Test::Official(..)) => "solved",
+            (status, _) => status.name(),
+        };
         html! {
-            a href={ "/" (percent_encode(&self.run.path)) "/" } { (badge(self.status.name())) }
+            a href={ "/" (percent_encode(&self.run.path)) "/" } { (badge(outcome)) }
             " " span.quiet { (counted(self.run_count, "run")) }
             @if let Some(cause) = &self.cause { div.cause { (cause) } }
         }
@@ -302,7 +306,7 @@ pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Html {
         let cell = |test: &Test<'_>| {
             official_attempts
                 .get(&(student, *test))
-                .map_or_default(Attempt::to_markup)
+                .map_or_default(|best| best.to_markup(*test))
         };
         official_table.push(
             [html! { (student) }]
@@ -314,7 +318,7 @@ pub(super) fn render(runs: &[ListedRun], tests: &[OfficialTest]) -> Html {
     for ((student, test), best) in &unofficial_attempts {
         unofficial_table.push([
             html! { (student) },
-            best.to_markup(),
+            best.to_markup(*test),
             html! { (test.name()) },
         ]);
     }

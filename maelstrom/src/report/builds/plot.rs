@@ -7,19 +7,16 @@ use eddy_harness::tools::text::{capitalized, counted};
 use maud::{Html, html};
 
 use super::BuildComparison;
-use crate::comparison::{Grid, Sample, Series};
+use crate::comparison::{Grid, Sample, Series, threshold};
 use crate::report::plot::Scale;
 use crate::results::{Metric, Reference, format_metric_value};
 use crate::suite::{HARDENED_STRATEGY, SIMPLE_STRATEGY, Suite};
 
-/// The height of a row, which has a label and then the runs, in pixels.
-const ROW_HEIGHT: usize = 38;
-
-/// The height of the labels of the axis, and of each limit's label, in pixels.
-const LINE_HEIGHT: usize = 18;
+/// Runs that are closer than this share of the axis would cover each other on a phone, so their dots merge into a bar.
+const DOT_SHARE: f64 = 0.04;
 
 /// The axis reaches a limit only up to this multiple of the largest value. A more distant limit would squeeze the runs
-/// into one spot, so it gets an arrow instead.
+/// into one spot.
 const LIMIT_DISTANCE_MAX: f64 = 4.0;
 
 /// The runs of a build or of one of our solutions.
@@ -44,25 +41,36 @@ pub(super) fn render(comparison: &BuildComparison, grid: &Grid) -> Html {
         let classes = iter::once("baseline").chain(iter::repeat("changed"));
         let mut rows = rows_of(grid.series.iter().zip(classes), &metric);
         if rows.is_empty() {
-            return html! {};
+            return None;
         }
         rows.extend(rows_of(solutions.iter().zip(iter::repeat("ours")), &metric));
-        render_metric(title, &metric, &rows, &limits_on(comparison, &metric))
+        (!are_all_equal(&rows, &metric))
+            .then(|| render_metric(title, &metric, &rows, &limits_on(comparison, &metric)))
     };
+    let mut plots = vec![
+        plot(Metric::MsgsPerOp, "Messages per operation"),
+        plot(Metric::BytesPerOp, "Bytes per operation"),
+    ];
+    for metric in grid.latencies.metrics() {
+        let title = format!("{} (ms)", capitalized(&metric.phrase()));
+        plots.push(plot(metric, &title));
+    }
     html! {
-        div.strips {
-            (plot(Metric::MsgsPerOp, "Messages per operation"))
-            (plot(Metric::BytesPerOp, "Bytes per operation"))
-            @for metric in grid.latencies.metrics() {
-                @let phrase = metric.phrase();
-                (plot(metric, &format!("{} (ms)", capitalized(&phrase))))
+        @if plots.iter().any(Option::is_some) {
+            div.strips { @for plot in plots.iter().flatten() { (plot) } }
+            p.quiet {
+                "Each dot is a run, and runs with similar values form a bar. Further left is better."
+                @if !solutions.is_empty() { " Our solutions ran in simulation." }
             }
         }
-        p.quiet {
-            "Each dot is a run, and further left is better."
-            @if !solutions.is_empty() { " Our solutions ran in simulation." }
-        }
     }
+}
+
+/// Returns whether there are several rows, and no two of their runs differ by enough to matter.
+fn are_all_equal(rows: &[Row], metric: &Metric) -> bool {
+    let values = || rows.iter().flat_map(|row| row.values.iter().copied());
+    let lowest = values().fold(f64::INFINITY, f64::min);
+    rows.len() > 1 && values().all(|value| value - lowest <= threshold(metric, lowest))
 }
 
 /// Returns our solutions. Each name has the number of runs, which may differ from the user's.
@@ -120,39 +128,43 @@ fn render_metric(title: &str, metric: &Metric, rows: &[Row], limits: &[Limit]) -
         .fold(largest, f64::max);
     let scale = Scale::linear_from_zero(if end > 0.0 { end } else { 1.0 });
     let x = |value: f64| format!("{:.2}%", 100.0 * scale.position_of(value));
-    let top = LINE_HEIGHT * limits.len();
-    let bottom = top + ROW_HEIGHT * rows.len();
+    let ticks = scale.ticks();
+    let render_runs = |row: &Row| {
+        let mut values = row.values.clone();
+        values.sort_by(f64::total_cmp);
+        let groups =
+            values.chunk_by(|&a, &b| scale.position_of(b) - scale.position_of(a) < DOT_SHARE);
+        html! {
+            @for group in groups {
+                @let texts = Vec::from_iter(group.iter().map(|&value| format_metric_value(metric, value)));
+                line.dot x1=(x(group[0])) x2=(x(group[group.len() - 1])) y1="50%" y2="50%" { title { (texts.join(", ")) } }
+            }
+        }
+    };
     html! {
         figure {
             figcaption { (title) }
-            svg role="img" aria-label=(title) height=(bottom + LINE_HEIGHT) {
-                @for (index, tick) in scale.ticks().iter().enumerate() {
-                    line.grid x1=(x(tick.value)) x2=(x(tick.value)) y1=(top) y2=(bottom) {}
-                    // On a phone, only every other label fits.
-                    @if index % 2 == 0 && let Some(label) = &tick.label {
-                        text.tick x=(x(tick.value)) y=(bottom + 15) { (label) }
-                    }
-                }
-                @for (index, limit) in limits.iter().enumerate() {
-                    @let y = LINE_HEIGHT * index + 12;
-                    @if is_near(&limit.value) {
-                        @let is_left = scale.position_of(limit.value) < 0.5;
-                        line.limit x1=(x(limit.value)) x2=(x(limit.value)) y1=(y + 4) y2=(bottom) {}
-                        text.limit.end[!is_left] x=(x(limit.value)) y=(y) { (limit.label) }
-                    } @else {
-                        text.limit.end x="100%" y=(y) { (limit.label) " →" }
-                    }
-                }
-                @for (index, row) in rows.iter().enumerate() {
-                    @let y = top + ROW_HEIGHT * index;
-                    g class=(row.class) {
-                        text x="4" y=(y + 15) { (row.label) }
-                        line.grid x1="0" x2="100%" y1=(y + 26) y2=(y + 26) {}
-                        @for &value in &row.values {
-                            circle cx=(x(value)) cy=(y + 26) r="5" { title { (format_metric_value(metric, value)) } }
+            @for row in rows {
+                div class=(row.class) {
+                    p { (row.label) }
+                    svg role="img" aria-label=(row.label) {
+                        line.grid x1="0" x2="100%" y1="50%" y2="50%" {}
+                        @for tick in &ticks { line.grid x1=(x(tick.value)) x2=(x(tick.value)) y1="0" y2="100%" {} }
+                        (render_runs(row))
+                        @for limit in limits.iter().filter(|limit| is_near(&limit.value)) {
+                            line.limit x1=(x(limit.value)) x2=(x(limit.value)) y1="0" y2="100%" {}
                         }
                     }
                 }
+            }
+            svg aria-hidden="true" {
+                // On a phone, only every other label fits.
+                @for tick in ticks.iter().step_by(2) {
+                    text.tick x=(x(tick.value)) y="14" { (tick.label.as_deref().unwrap_or_default()) }
+                }
+            }
+            @for limit in limits {
+                p.limit { (limit.label) @if is_near(&limit.value) { " (dashed)" } @else { " (beyond the axis)" } }
             }
         }
     }

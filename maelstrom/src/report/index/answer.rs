@@ -23,7 +23,6 @@ pub(super) const STYLE: &str = "
 .answers { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)); gap: 1rem; }
 .answer { min-width: 0; }
 .answer h2 { font-size: clamp(1.3rem, 4vw, 1.7rem); margin: .5rem 0 0; } .answer p { margin: .5rem 0; overflow-wrap: anywhere; }
-.answer th.n { white-space: normal; vertical-align: bottom; } .answer tbody :is(th, td) { white-space: nowrap; }
 .answer .missed { color: var(--wrong); }
 .overload { padding: .4rem 1rem; border-left: 4px solid var(--fault-ink); background: var(--fault); }";
 
@@ -46,7 +45,18 @@ struct Test {
     assessment: Option<StoredAssessment>,
 }
 
-/// Replaces this part of a run's page, if there is a page, so that it shows the stored assessments.
+impl Test {
+    /// Returns how the test has ended, if that is known. A single run can fail a test, but not solve it.
+    fn status(&self) -> Option<SuiteStatus> {
+        match &self.assessment {
+            Some(assessment) => Some(assessment.status),
+            None => Some(SuiteStatus::of(&self.alone))
+                .filter(|status| *status >= SuiteStatus::MissedGoal),
+        }
+    }
+}
+
+/// Replaces this part of a run's page and its title, if there is a page, so that they show the stored assessments.
 ///
 /// # Errors
 ///
@@ -54,13 +64,22 @@ struct Test {
 pub(crate) fn update_answer(directory: &RunDirectory, run: &RunResult) -> Result<()> {
     let path = directory.file("index.html");
     let page = fs::read_to_string(&path).unwrap_or_default();
-    let (Some((before, _)), Some((_, after))) = (page.split_once(START), page.split_once(END))
+    let answer = Answer::of_result(directory, run.clone());
+    let record = directory.record().ok().flatten().unwrap_or_default();
+    let title = html! { title { (answer.title(&record.workload, &record.description)) } };
+    let Some(page) = replace_part(&page, [START, END], answer.render())
+        .and_then(|page| replace_part(&page, ["<title>", "</title>"], title))
     else {
         return Ok(());
     };
-    let answer = Answer::of_result(directory, run.clone()).render();
-    fs::write(&path, [before, &answer.into_string(), after].concat())
-        .with_context(|| path.display().to_string())
+    fs::write(&path, page).with_context(|| path.display().to_string())
+}
+
+/// Replaces the first part of a page that has the given delimiters, together with them.
+fn replace_part(page: &str, [start, end]: [&str; 2], part: Html) -> Option<String> {
+    let (before, rest) = page.split_once(start)?;
+    let (_, after) = rest.split_once(end)?;
+    Some([before, &part.into_string(), after].concat())
 }
 
 impl Answer {
@@ -103,10 +122,19 @@ impl Answer {
         }
     }
 
-    /// Returns the names of the tests for the page's title, or `None` if the run belongs to no test.
-    pub(super) fn title(&self) -> Option<String> {
-        let names = Vec::from_iter(self.tests.iter().map(|test| &*test.alone.suite.name));
-        (!names.is_empty()).then(|| names.join(", "))
+    /// Returns the page's title. It begins with how the tests have ended, because a tab shows only a few words.
+    pub(super) fn title(&self, workload: &str, description: &str) -> String {
+        let outcomes = self.tests.iter().map(|test| {
+            let name = test.alone.suite.short_name();
+            match test.status() {
+                Some(status) => format!("{name} {}", status.label().to_lowercase()),
+                None => format!("{name}, one run: {}", self.run.label()),
+            }
+        });
+        let outcome = outcomes
+            .reduce(|text, outcome| text + ", " + &outcome)
+            .unwrap_or(format!("{workload} · {}", self.run.label()));
+        format!("{outcome} · {description}")
     }
 
     /// Renders the section of a lesson that teaches the run's bug, if there is one.
@@ -130,9 +158,13 @@ impl Answer {
             div.answers {
                 @for test in &self.tests {
                     section.answer {
+                        h2 {
+                            (test.alone.suite.name)
+                            @if let Some(status) = test.status() { " " (page::badge(&status.label().to_lowercase())) }
+                        }
                         @match &test.assessment {
                             Some(assessment) => (self.render_assessed_test(&test.alone, assessment)),
-                            None => (self.render_open_test(&test.alone)),
+                            None => (self.render_open_test(&test.alone, test.status().is_some())),
                         }
                     }
                 }
@@ -149,12 +181,19 @@ impl Answer {
             .failed_run
             .as_ref()
             .filter(|name| **name != self.name);
-        // The rest of the page explains this run's own bug.
-        let shows_reasons = !self.run.has_bug() || other_run.is_some();
+        // The rest of the page explains this run's own bug. What a reason adds to it, such as how many runs have failed,
+        // appears only here.
+        let own_bug = self
+            .run
+            .bug_reason()
+            .filter(|_| other_run.is_none())
+            .unwrap_or_default();
         let run_count = assessment.seeds.len();
         html! {
-            h2 { (alone.suite.name) " " (page::badge(&assessment.status.label().to_lowercase())) }
-            @if shows_reasons { @for reason in &assessment.reasons { p { b { (reason) } } } }
+            @for reason in &assessment.reasons {
+                @let reason = reason.strip_suffix(&own_bug).unwrap_or(reason).trim_end();
+                @if !reason.is_empty() { p { b { (reason) } } }
+            }
             p {
                 @match assessment.position {
                     Some(position) => { "This page shows run " (position) " of " (run_count) },
@@ -162,7 +201,8 @@ impl Answer {
                 }
                 @if let Some(seed) = self.run.origin.seed { " (seed " (seed) ")" } "."
                 @if let Some(name) = other_run {
-                    " " a href={ "../" (page::percent_encode(name)) "/index.html" } { "Another run" } " shows why the test failed."
+                    @let url = format!("../{}/index.html", page::percent_encode(name));
+                    " " (page::link_into_store(&url, "Another run")) " (" (name) ") shows why the test failed."
                 }
             }
             @for caveat in &assessment.caveats { p { (caveat) } }
@@ -171,10 +211,8 @@ impl Answer {
         }
     }
 
-    /// Renders a test of which only this run is known. The run can fail the test, but not solve it.
-    fn render_open_test(&self, alone: &SuiteResult) -> Html {
-        let status = SuiteStatus::of(alone);
-        let has_failed = status >= SuiteStatus::MissedGoal;
+    /// Renders a test of which only this run is known.
+    fn render_open_test(&self, alone: &SuiteResult, has_failed: bool) -> Html {
         // The rest of the page explains a bug, so only the other reasons are given here.
         let mut reasons = Vec::new();
         if alone.is_correct() && self.run.metrics().is_some() {
@@ -182,7 +220,6 @@ impl Answer {
             reasons.extend(alone.missed_enforced_goals(&alone.runs));
         }
         html! {
-            h2 { (alone.suite.name) @if has_failed { " " (page::badge(&status.label().to_lowercase())) } }
             @for reason in reasons { p { b { (reason) } } }
             @if !has_failed {
                 p {

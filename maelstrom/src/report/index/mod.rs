@@ -15,6 +15,7 @@ use maud::{Html, html};
 use self::answer::Answer;
 pub(crate) use self::answer::update_answer;
 use super::links::Links;
+use super::plot::{Plot, render_layouts};
 use super::{PageInputs, RunDirectory, anomalies, charts, explanation, modules, page};
 use crate::check::Results;
 use crate::edn::{Float, Value};
@@ -72,22 +73,21 @@ const FILES: [(&str, &str); 19] = [
     ("elle", "the anomalies of transactions, explained"),
 ];
 
-/// Renders a run's index page. `standard_plots` holds the latency and throughput plots as SVG, and `files` lists the
-/// files in the run's directory.
+/// Renders a run's index page. `standard_plots` holds the latency and throughput plots, and `files` lists the files
+/// in the run's directory.
 pub(super) fn render_page(
     directory: &RunDirectory,
     inputs: &PageInputs<'_>,
-    standard_plots: &[String],
+    standard_plots: &[Plot<'_>],
     files: &[String],
 ) -> String {
     let run = inputs.run;
     let results = run.results();
     let story = results.diagnosis();
     let answer = Answer::new(directory, run);
-    let verdict_label = answer.run.label();
     let content = html! {
         (answer.render())
-        p { (page::badge(verdict_label)) " " span.quiet { (run.description()) } }
+        p { (page::badge(answer.run.label())) " " span.quiet { (run.description()) } }
         (render_headline(&answer.run, results))
         @if let Some(story) = story {
             (explanation::render_figure(story, &inputs.links))
@@ -111,8 +111,7 @@ pub(super) fn render_page(
         @if story.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
         script { (Html::from_already_escaped_const(include_str!("../assets/plots.js"))) }
     };
-    let subject = answer.title().unwrap_or(run.workload().to_owned());
-    let title = format!("{subject} · {verdict_label} · {}", run.description());
+    let title = answer.title(run.workload(), run.description());
     let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, &[STYLE, answer::STYLE].concat(), &nav, &content)
 }
@@ -238,18 +237,15 @@ fn render_other_anomalies(run: &Run) -> Html {
 }
 
 /// Renders all plots, starting with the workload-specific plots.
-fn render_plots(inputs: &PageInputs<'_>, standard_plots: &[String]) -> Html {
+fn render_plots(inputs: &PageInputs<'_>, standard_plots: &[Plot<'_>]) -> Html {
     let history = inputs.run.history();
     let faults = &inputs.faults;
     let mut all_charts = inputs.run.results().workload().charts(history);
     let title = "Latency of successful operations";
     all_charts.push(latency_chart(title, history, None, faults));
-    let chart_svgs = all_charts
-        .iter()
-        .filter_map(|chart| charts::draw(chart, history.end(), faults));
     html! {
-        @for plot in chart_svgs { div.scroll { (Html::from_already_escaped(plot)) } }
-        @for plot in standard_plots { div.scroll { (Html::from_already_escaped(plot.clone())) } }
+        @for chart in &all_charts { (charts::render(chart, history.end(), faults).unwrap_or_default()) }
+        @for plot in standard_plots { (render_layouts(|layout| plot.to_svg(layout))) }
     }
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::tools::text::shortened;
+use eddy_harness::tools::text::{counted, shortened};
 use maud::{Html, html};
 
 use crate::edn::Value;
@@ -71,7 +71,7 @@ pub(super) fn render_table(history: &History) -> Html {
                 @for (key, group) in groups.iter().take(MAX_GROUPS) { (render_row(key, group)) }
             } }
             @if groups.len() > MAX_GROUPS {
-                p.quiet { (groups.len() - MAX_GROUPS) " further kinds are not shown." }
+                p.quiet { "Not shown: " (counted(groups.len() - MAX_GROUPS, "further kind")) "." }
             }
         }
     }

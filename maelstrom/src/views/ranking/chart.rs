@@ -2,20 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use eddy_inspect::drawing::frontier::{Curve, Frontier, Kind, Limit, Point, Span};
+use eddy_inspect::drawing::Layout;
 
 use super::{Course, Entry, NAME_CHARS_MAX, Ranking, Row};
 use crate::comparison::{Series, Statistic};
+use crate::report::plot::frontier::{Curve, Frontier, Kind, Limit, Point, Span};
 use crate::results::{Latencies, Latency, Metric, ranked_suites};
 use crate::suite::Suite;
-
-/// The number of characters that fit on a line below the panels.
-const REMARK_CHARS: usize = 120;
 
 impl Ranking {
     /// Returns the chart. It has one panel for each latency metric, and each panel plots that latency against messages
     /// per operation. A program is omitted from the panels whose latency it lacks, and a remark names those in no panel.
-    pub(crate) fn to_svg(&self) -> String {
+    pub(crate) fn to_svg(&self, layout: Layout) -> String {
         let grid = self.grid(|row| match row {
             Row::Measured(entry) => self.short_name(entry, NAME_CHARS_MAX),
             Row::Published(result) => result.name(),
@@ -46,11 +44,8 @@ impl Ranking {
         let omissions = omitted
             .into_iter()
             .map(|(reason, names)| format!("Not drawn ({reason}): {}.", names.join("; ")));
-        for remark in omissions.chain(grid.mark_notes()) {
-            let lines = textwrap::wrap(&remark, REMARK_CHARS);
-            frontier.remarks.extend(lines.into_iter().map(String::from));
-        }
-        frontier.to_svg()
+        frontier.remarks.extend(omissions.chain(grid.mark_notes()));
+        frontier.to_svg(layout)
     }
 
     /// Returns the default name of the chart's file.

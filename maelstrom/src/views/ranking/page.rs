@@ -1,18 +1,24 @@
 //! Renders rankings as one page, which needs no other file.
 
-use std::path::Path;
-
 use eddy_harness::tools::repository;
 use maud::{Html, html};
 
 use super::Ranking;
 use super::document::{KEY, TITLE, describe_source};
 use crate::report::page::{percent_encode, render};
+use crate::report::plot::render_layouts;
 
-const STYLE: &str = "
-h2 { font-size: 1.35rem; } tbody th { white-space: nowrap; font-weight: 400; } thead th.n { white-space: normal; }
-thead th { vertical-align: bottom; } p, li { overflow-wrap: anywhere; } tr:has(strong) > * { font-weight: 700; }
-img { display: block; width: 100%; min-width: 40rem; max-width: 55rem; margin: 1rem 0; }";
+/// On a phone, each name gets a line of its own, which leaves the whole width to the metrics. The results come
+/// directly after those, before the column `survives`. The grid has more columns than any table.
+const STYLE: &str = "h2 { font-size: 1.35rem; } tbody th { font-weight: 400; } tr:has(strong) > * { font-weight: 700; }
+@media (width > 40rem) { thead th.n { width: 0; } }
+@media (max-width: 40rem) {
+  .scroll table { display: grid; grid-template-columns: repeat(40, min-content); width: max-content; font-size: .78rem; }
+  thead, tbody { display: contents; }
+  tr { display: grid; grid-column: 1 / -1; grid-template-columns: subgrid; align-items: end; border-bottom: 1px solid var(--line); }
+  th, td { border: 0; padding: .1rem .45rem .1rem 0; } .n + :not(.n) { order: 1; }
+  .scroll tr > :first-child { grid-column: 1 / -1; width: calc(100vw - 3rem); max-width: none; font-size: .9rem; }
+}";
 
 pub(crate) fn to_html(rankings: &[Ranking]) -> String {
     let nav = html! {
@@ -34,8 +40,6 @@ impl Ranking {
     }
 
     fn to_section(&self) -> Html {
-        // In an image, the chart's styles do not meet the page's, and a reader can save it.
-        let chart = format!("data:image/svg+xml,{}", percent_encode(&self.to_svg()));
         let grid = self.document_grid();
         html! {
             h2 id=(self.anchor()) { (self.course.name()) }
@@ -49,18 +53,13 @@ impl Ranking {
             (self.document_table(&grid, |_| true).to_html())
             @for note in self.footnotes().into_iter().chain(grid.mark_notes()) { p { (note) } }
             ul.quiet { @for sentence in grid.legend().into_iter().chain(self.key()) { li { (sentence) } } }
-            div.scroll { img src=(chart) alt={ "A chart of latency against messages per operation. " (self.course.title()) }; }
+            (render_layouts(|layout| self.to_svg(layout)))
         }
     }
 }
 
-/// Links to a section of a lesson in the public repository, or else in the clone from which Eddy was built.
+/// Names a section of a lesson, and links to it if the repository is public.
 fn render_lesson_link(path: &str) -> Html {
-    let in_clone = || {
-        let clone = Path::new(env!("CARGO_MANIFEST_DIR")).parent()?;
-        let url = format!("file://{}/{path}", percent_encode(clone.to_str()?));
-        clone.join("challenges").is_dir().then_some(url)
-    };
-    let public_url = repository::public_url().map(|url| format!("{url}/blob/main/{path}"));
-    html! { "Lesson: " a href=[public_url.or_else(in_clone)] { code { (path) } } }
+    let url = repository::public_url().map(|url| format!("{url}/blob/main/{path}"));
+    html! { "Lesson: " a href=[url] { code { (path) } } }
 }

@@ -1,10 +1,11 @@
 //! Sets the user's curve beside ours, in a chart and in one sentence.
 
-use eddy_inspect::drawing::frontier::{Curve, Kind};
+use eddy_inspect::drawing::Layout;
 use serde_json::{Value as Json, json};
 
 use super::TuningReport;
 use crate::comparison::{Sample, Statistic};
+use crate::report::plot::frontier::{Curve, Kind};
 use crate::results::{Latency, Metric};
 use crate::tuning::{Setting, Trial};
 use crate::views::ranking::chart::{chart_point, our_curve};
@@ -75,6 +76,6 @@ impl TuningReport<'_> {
                 self.ours[0].bench().phrase()
             );
         }
-        Some(frontier.to_svg())
+        Some(frontier.to_svg(Layout::Wide))
     }
 }

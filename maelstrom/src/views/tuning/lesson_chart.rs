@@ -1,9 +1,10 @@
 //! Draws the chart of the broadcast lesson, which has four of its designs with shorter and longer timers.
 
-use eddy_inspect::drawing::frontier::{Curve, Kind};
+use eddy_inspect::drawing::Layout;
 use serde::{Deserialize, Serialize};
 
 use crate::comparison::Series;
+use crate::report::plot::frontier::{Curve, Kind};
 use crate::results::{Harness, Latencies, ReferenceRun, SuiteResult, ranked_suites};
 use crate::views::ranking::Course;
 use crate::views::ranking::chart::chart_point;
@@ -55,5 +56,5 @@ pub fn broadcast_lesson_chart(points: &[ScaledRuns]) -> String {
             points: points.iter().enumerate().filter_map(to_point).collect(),
         });
     }
-    frontier.to_svg()
+    frontier.to_svg(Layout::Wide)
 }

@@ -77,13 +77,13 @@ fn pages_render_hostile_node_text_without_errors() {
     };
     let run = simulate_hostile_gossip(20.0);
     let reports = Reports::from_run(&run);
-    let (operation, _) = run.history().pairs().nth(3).unwrap();
+    let (operation, completion) = run.history().pairs().nth(3).unwrap();
     let index = operation.index;
     for (page, expected_text) in [
         ("index.html".to_owned(), "data-range=".to_owned()),
         (
             format!("messages.html#op={index}"),
-            format!("Operation {index}"),
+            format!("Operation {}", completion.unwrap().index),
         ),
         (
             format!("timeline.html#i{index}"),
@@ -140,10 +140,9 @@ fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
         let document = dump_dom(&browser, &file_url(directory.path(), page));
         for link in links::extract_urls(&document) {
             let file = link.split('#').next().unwrap_or_default();
-            // Three link targets are not files: the current page (an empty path), an empty data URL, and `../../`,
-            // where `eddy serve` lists the runs.
+            // Two link targets are not files: the current page (an empty path), and an empty data URL.
             let target_exists =
-                matches!(file, "" | "data:," | "../../") || directory.path().join(file).exists();
+                matches!(file, "" | "data:,") || directory.path().join(file).exists();
             assert!(target_exists, "{page} links to {link}");
         }
     }

@@ -32,10 +32,9 @@ pub(super) fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
 /// Panics if the target of the link `url` does not exist. `operations` is the result of `operation_indexes`.
 pub(super) fn assert_target_exists(reports: &Reports, operations: &BTreeSet<u64>, url: &str) {
     let (file, fragment) = url.split_once('#').unwrap_or((url, ""));
-    // Skip the targets that cannot be checked. `data:,` is the page's empty favicon. `../../` is the list of runs,
-    // which is outside the run's directory. The two results files do not exist yet, because Eddy writes them after the
-    // report.
-    if matches!(file, "data:," | "../../" | "results.edn" | "results.json") {
+    // Skip the targets that cannot be checked. `data:,` is the page's empty favicon. The two results files do not
+    // exist yet, because Eddy writes them after the report.
+    if matches!(file, "data:," | "results.edn" | "results.json") {
         return;
     }
     assert!(reports.directory().join(file).exists(), "{url}");

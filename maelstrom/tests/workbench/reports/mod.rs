@@ -84,11 +84,8 @@ fn every_fault_is_shaded_in_the_plots_and_each_kind_is_labeled_once() {
         let rects = svg.descendants().filter(|node| node.has_tag_name("rect"));
         // Partitions are shaded in this color.
         let partition_rects = rects.filter(|rect| rect.attribute("fill") == Some("#E9DCA0"));
-        assert_eq!(
-            partition_rects.count(),
-            partitions + 1,
-            "expected one rectangle per partition and one in the legend: {name}"
-        );
+        assert_eq!(partition_rects.count(), partitions, "{name}");
+        assert_eq!(count_elements(&svg, "path", "swatch"), 2, "{name}");
         let labels = svg.descendants().filter(|node| node.has_tag_name("text"));
         let label_count = labels
             .filter(|node| node.text() == Some("partition"))

@@ -2,6 +2,7 @@
 
 import { by, element } from '../cluster/dom.js';
 import { keepChoice, keptChoice } from '../player/choices.js';
+import { counted } from '../player/units.js';
 
 /**
  * The order of the rows.
@@ -13,18 +14,19 @@ import { keepChoice, keptChoice } from '../player/choices.js';
 /**
  * Updates the rows, the count and the button from the filter and the checkboxes.
  *
- * A run must match all words of the filter. Words match by prefix, so `valid` does not match `invalid`. A selected run
- * stays in view, so that the button never compares a run that the user cannot see.
+ * A run must match all words of the filter. Words match by prefix, so `valid` does not match `invalid`. `solved` and
+ * `not solved` match only how a test has ended. A selected run stays in view, so that the button never compares a run
+ * that the user cannot see.
  */
 function show() {
-  const words = filter.value.toLowerCase().split(/\s+/);
+  const words = filter.value.toLowerCase().replaceAll(/\s+/g, ' ').match(/not solved(?!\S)|\S+/g) ?? [];
   const matching = new Set(rows.filter((row) => {
     const text = textOf(row);
-    return words.every((word) => beginsIn(text, word));
+    return words.every((word) => (/^(not )?solved$/.test(word) ? row.querySelector(`[data-status="${word}"]`) : beginsIn(text, word)));
   }));
   for (const row of rows) row.hidden = !matching.has(row) && !boxOf(row).checked;
   const others = rows.filter((row) => !row.hidden).length - matching.size;
-  by('count').textContent = `${matching.size} runs${others ? `, and ${others} selected` : ''}`;
+  by('count').textContent = `${counted(matching.size, 'run')}${others ? `, and ${others} selected` : ''}`;
   compare.disabled = selected().length !== 2;
   keepChoice('filter', filter.value);
   keepChoice('selected', selected());
@@ -58,7 +60,7 @@ function textOf(row) {
  */
 function beginsIn(text, word) {
   for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + 1)) {
-    if (!word || !/[\p{L}\p{N}]/u.test(text[at - 1] ?? '') || !/^[\p{L}\p{N}]/u.test(word)) return true;
+    if (!/[\p{L}\p{N}]/u.test(text[at - 1] ?? '') || !/^[\p{L}\p{N}]/u.test(word)) return true;
   }
   return false;
 }

@@ -4,7 +4,7 @@ import { element } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
 import { stopOf } from '../cluster/spots.js';
 import { isLost } from '../cluster/traffic.js';
-import { brief, clientOf, count, milliseconds, seconds, wordsOf } from './units.js';
+import { brief, clientOf, count, counted, milliseconds, numberOf, seconds, wordsOf } from './units.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('../cluster/recording.js').Operation} Operation */
@@ -146,7 +146,7 @@ export function linkDetails(player, a, b) {
     element('li', {}, button(`${seconds(message.sent)} ${message.from} → ${message.to} ${message.type} ${brief(message.body, 16)}`, () => player.selection.goToMessage(message)))));
   return [
     element('h2', { textContent: `${a} – ${b}` }),
-    element('p', { textContent: `${count(between.length)} messages, ${count(lost.length)} of them lost.` }),
+    element('p', { textContent: `${counted(between.length, 'message')}, ${count(lost.length)} lost.` }),
     lost.length ? element('h3', { textContent: 'Lost' }) : null,
     lost.length ? list(lost) : null,
   ];
@@ -162,12 +162,12 @@ export function operationDetails(player, operation) {
   const end = completed === Infinity ? 'never completed' : `${outcome} after ${milliseconds(completed - invoked)}`;
   const caused = player.recording.messages.filter((message) => message.operation === index);
   return [
-    element('h2', { textContent: `Operation ${index}: ${f}` }),
+    element('h2', { textContent: `Operation ${numberOf(operation)}: ${f}` }),
     element('p', { textContent: `${clientOf(operation)}${node ? ` on ${node}` : ''}, invoked at ${seconds(invoked)}, ${end}` }),
     element('pre', { textContent: value.slice(0, 4000) }),
     element('ul', {}, ...caused.slice(0, 12).map((message) =>
       element('li', {}, button(`${message.type} ${message.from} → ${message.to}`, () => player.selection.goToMessage(message))))),
-    element('p', { className: 'row-of-buttons' }, button('Only its messages', () => player.filter.set({ node: '', op: String(index) })),
+    element('p', { className: 'row-of-buttons' }, button('Only its messages', () => player.filter.set({ node: '', op: String(numberOf(operation)) })),
       element('a', { className: 'button', href: `timeline.html#i${index}`, textContent: 'In the timeline' })),
   ];
 }

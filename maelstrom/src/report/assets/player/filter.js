@@ -3,7 +3,7 @@
 import { by, element } from '../cluster/dom.js';
 import { keepChoice, keptChoice } from './choices.js';
 import { merged } from './log.js';
-import { count } from './units.js';
+import { count, counted } from './units.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
@@ -116,8 +116,8 @@ export class Filter {
     const showsLog = this.logBox.checked && !(kind || fate || key || op);
     const lines = showsLog ? this.log.filter((line) => (!node || line.node === node) && line.text.includes(text)) : [];
     this.listed = merged(this.found, lines);
-    const all = count(messages.length);
-    by('count').textContent = `${this.isOn ? `${count(this.found.length)} of ${all}` : all} messages${this.hidden}`;
+    const all = counted(messages.length, 'message');
+    by('count').textContent = `${this.isOn ? `${count(this.found.length)} of ${all}` : all}${this.hidden}`;
     this.onChange();
   }
 }

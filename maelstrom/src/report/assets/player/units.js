@@ -18,6 +18,23 @@ export function count(number) {
 }
 
 /**
+ * Returns a number with its noun, such as `1 run` or `2 runs`.
+ * @param {number} number
+ * @param {string} noun
+ */
+export function counted(number, noun) {
+  return `${count(number)} ${noun}${number === 1 ? '' : 's'}`;
+}
+
+/**
+ * Returns the number by which explanations cite an operation. That is the history index of its completion, if it has one.
+ * @param {Pick<Operation, 'index' | 'completion'>} operation
+ */
+export function numberOf({ index, completion = -1 }) {
+  return Math.max(index, completion);
+}
+
+/**
  * Returns the informative fields of a body, in one line.
  * @param {string} body
  * @param {number} length

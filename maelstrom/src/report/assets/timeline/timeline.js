@@ -2,7 +2,7 @@
 // creates elements only for those in view.
 
 import { by, element } from '../cluster/dom.js';
-import { count, milliseconds, seconds } from '../player/units.js';
+import { counted, milliseconds, numberOf, seconds } from '../player/units.js';
 import { unpack } from '../player/unpack.js';
 import { Rows } from './rows.js';
 
@@ -25,7 +25,7 @@ class Timeline {
     this.target = -1;
     this.column = COLUMN_MIN;
     this.view = by('view');
-    by('count').textContent = `${count(this.rows.count)} operations`;
+    by('count').textContent = counted(this.rows.count, 'operation');
     by('anomalies').hidden = !this.rows.wrong.length;
     by('before').onclick = () => this.step(-1);
     by('after').onclick = () => this.step(1);
@@ -164,14 +164,13 @@ class Timeline {
   explain(op) {
     const { rows, data } = this;
     const { ops } = rows;
-    const index = rows.index[op];
-    const end = ops.l[op] < 0 ? 'never completed'
-      : `${data.outcomes[ops.o[op]]} after ${milliseconds(ops.l[op])} (operation ${index + ops.e[op]})`;
+    const index = numberOf({ index: rows.index[op], completion: rows.index[op] + ops.e[op] });
+    const end = ops.l[op] < 0 ? 'never completed' : `${data.outcomes[ops.o[op]]} after ${milliseconds(ops.l[op])}`;
     const close = element('button', { textContent: '×', title: 'Close (Esc)', ariaLabel: 'Close', className: 'close' });
     close.onclick = () => { by('box').hidden = true; };
     by('box').replaceChildren(close,
       element('h2', { textContent: `Operation ${index}: ${data.fs[ops.f[op]]}` }),
-      element('p', { textContent: `${this.nameOf(ops.p[op], ' on ')}, at ${seconds(rows.time[op])}, ${end}` }),
+      element('p', { textContent: `${this.nameOf(ops.p[op], ' on ')}, invoked at ${seconds(rows.time[op])}, ${end}` }),
       element('pre', { textContent: ops.v[op] }),
       data.messages ? element('a', { href: `messages.html#op=${index}`, textContent: 'Its messages in the player' }) : '');
     by('box').hidden = false;

@@ -140,13 +140,9 @@ impl<'a> Details<'a> {
         json
     }
 
-    /// Returns the comparison and its details as a page to be saved in a file.
+    /// Returns the comparison and its details as a page to be saved in a file. It has no links, so it can be shared.
     pub(crate) fn to_page(&self) -> String {
-        let urls = self.runs.iter().map(|run| {
-            let path = std::path::absolute(&run.path).unwrap_or_else(|_| run.path.clone());
-            page::percent_encode(&path.join("index.html").to_string_lossy())
-        });
-        self.render_page(&Vec::from_iter(urls), &html! {})
+        self.render_page(&[], &html! {})
     }
 
     /// Returns the page for `eddy serve`, where the runs' pages are at `urls`.
@@ -167,7 +163,7 @@ impl<'a> Details<'a> {
                 p.quiet { (NO_DETAILS_NOTE) }
             } @else {
                 h2 { (title) }
-                div.runs { @for (index, url) in (0..count).zip(urls) { (self.render_card(index, url)) } }
+                div.runs { @for index in 0..count { (self.render_card(index, urls.get(index))) } }
                 @for section in &self.sections {
                     h2 { (section.heading) }
                     @if !section.rows.is_empty() {
@@ -181,7 +177,7 @@ impl<'a> Details<'a> {
     }
 
     /// Renders a card with a run's description and outcome.
-    fn render_card(&self, index: usize, url: &str) -> Html {
+    fn render_card(&self, index: usize, url: Option<&String>) -> Html {
         let value = |name: &str| {
             let row = self.overview.iter().find(|row| row.name == name);
             row.map_or(MISSING, |row| row.values[index].as_str())
@@ -193,7 +189,7 @@ impl<'a> Details<'a> {
             article {
                 h2 {
                     b { (column_label(index)) } " "
-                    a href=(url) { (value("workload")) " " (value("started")) } " "
+                    a href=[url] { (value("workload")) " " (value("started")) } " "
                     (page::badge(&value("verdict").to_lowercase()))
                 }
                 dl { @for row in other_rows { dt { (row.label) } dd { (row.values[index]) } } }

@@ -185,7 +185,7 @@ fn name_of_a_program_stays_text() {
     let rankings = [rank("3d", name, &broadcast(24.0, [180.0, 200.0], 0.4))];
     let in_html = "<strong>=&lt;b&gt;[a](b)|,&quot;</strong>";
     assert!(page::to_html(&rankings).contains(in_html));
-    let chart = rankings[0].to_svg();
+    let chart = rankings[0].to_svg(Layout::Wide);
     let chart = roxmltree::Document::parse(&chart).unwrap();
     assert!(chart.descendants().any(|node| node.text() == Some(name)));
     let csv = export::to_csv(&rankings);

@@ -3,6 +3,7 @@ mod documents;
 use std::time::Duration;
 
 use eddy_harness::run::warning::{Warning, WarningKind};
+use eddy_inspect::drawing::Layout;
 use expect_test::expect;
 
 use super::*;
@@ -216,7 +217,11 @@ fn late_replies_do_not_put_a_program_ahead() {
         sentence.contains("node may owe its fresher reads only to its late replies"),
         "{sentence}"
     );
-    assert!(ranking.to_svg().contains("maximum reply latency (ms)"));
+    assert!(
+        ranking
+            .to_svg(Layout::Wide)
+            .contains("maximum reply latency (ms)")
+    );
     assert!(console::to_text(&[ranking]).contains(" 458 "));
 }
 
