@@ -140,7 +140,7 @@ impl ManualFaults {
     }
 
     /// Cuts the links between groups, in addition to the links that are already cut. If `one_way` is set, blocks only
-    /// the messages from the first group to the other groups.
+    /// the messages from the first group to the other groups. Does nothing if all those links are already cut.
     fn cut_between_groups(
         &mut self,
         groups: &[Vec<String>],
@@ -154,6 +154,8 @@ impl ManualFaults {
                 sender_group != receiver_group
             }
         };
+        let link_count = |blocked: &Blocked| blocked.values().map(BTreeSet::len).sum::<usize>();
+        let earlier_link_count = link_count(&self.blocked);
         for (receiver_group, receivers) in groups.iter().enumerate() {
             let senders: BTreeSet<usize> = groups
                 .iter()
@@ -171,6 +173,9 @@ impl ManualFaults {
             }
         }
         let mut records = Vec::new();
+        if link_count(&self.blocked) == earlier_link_count {
+            return records;
+        }
         // A changed partition is recorded as the end of the old partition and the start of a new one.
         if let Some(previous) = self.partition_id.take() {
             records.push(end_partition(previous, cx));

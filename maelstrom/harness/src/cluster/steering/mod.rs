@@ -15,6 +15,7 @@
 //!
 //! In this module, a *server* is a node or a built-in service such as `lin-kv`.
 
+mod additions;
 mod schedule;
 mod source;
 mod syntax;
@@ -25,6 +26,7 @@ use serde_json::Value as Json;
 use crate::cluster::service;
 use crate::tools::limits::MILLISECONDS;
 
+pub use additions::Additions;
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{InteractiveSteering, IssuedCommand, Response, Steering};
 

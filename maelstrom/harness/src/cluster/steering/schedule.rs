@@ -142,6 +142,15 @@ impl Schedule {
     ///
     /// Returns an error with the line number if a line is not a valid command for that cluster.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
+        Schedule::parse_lines(text, nodes).map(Schedule::new)
+    }
+
+    /// Like [`parse`](Schedule::parse), but returns the commands as they are written.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error with the line number if a line is not a valid command for that cluster.
+    pub fn parse_lines(text: &str, nodes: &[String]) -> Result<Vec<ScheduledCommand>, String> {
         let mut commands = Vec::new();
         for (line_index, line) in text.lines().enumerate() {
             if line.trim().is_empty() || line.trim_start().starts_with('#') {
@@ -155,7 +164,7 @@ impl Schedule {
                 .map_err(with_line_number)?;
             commands.push(scheduled);
         }
-        Ok(Schedule::new(commands))
+        Ok(commands)
     }
 
     /// Checks that no command sets a traffic rate above `max`, and returns the schedule unchanged. The limit exists

@@ -40,7 +40,7 @@ use crate::run::observer::{Event, Observer};
 use crate::run::runner::Runner;
 use crate::tools::seed::ChaCha8Rng;
 
-use load::Commands;
+use load::{AddedCommands, Commands};
 use progress::ProgressReporter;
 use recovery::{EarlierPhases, TrafficCounts};
 use storm::StormWatch;
@@ -240,11 +240,23 @@ async fn record_history(
     };
     runner.position.total = Some(plan.settings.time_limit.saturating_add(heal_time));
     runner.begin_phase("load");
-    load::run(runner, plan, state, commands, generators.main, start).await?;
+    let mut added = AddedCommands::new(std::mem::take(&mut plan.additions), commands.as_deref());
+    let main = generators.main;
+    // The final reads may depend on added requests, so the generator has to see those too.
+    let generator = load::run(runner, plan, state, commands, &mut added, main, start).await?;
+    let mut end = Some(added.watched_until).filter(|end| runner.now() < *end);
+    // If final reads follow, the heal phase executes the later commands.
+    while let Some(at) = end
+        .take()
+        .or(added.next_at().filter(|_| !state.has_final_reads))
+    {
+        added.idle_until(runner, &mut plan.nemesis, at).await?;
+    }
 
     if let Some(final_phase) = generators.last {
         runner.begin_phase("healing");
-        state.healed_at = Some(heal::run(runner, &mut plan.nemesis).await?);
+        state.healed_at = Some(heal::run(runner, &mut plan.nemesis, &mut added).await?);
+        drop(generator);
         runner.begin_phase("final reads");
         final_reads::run(runner, final_phase, &mut state.generator_rng).await?;
     }

@@ -9,7 +9,7 @@ use crate::cluster::generator::{Generator, Invocation, PinnedOperation};
 use crate::cluster::nemesis::{Moves, Nemesis};
 use crate::cluster::net::{Faults, InFlight, Latency, MessageLog, Net, Recording};
 use crate::cluster::service::ServiceOptions;
-use crate::cluster::steering::Steering;
+use crate::cluster::steering::{Additions, Steering};
 use crate::history::History;
 use crate::run::check::PassRules;
 use crate::run::runner::Config;
@@ -67,6 +67,8 @@ pub struct Plan {
     pub steering: Option<Box<dyn Steering>>,
     /// Adapts the generator of the load phase if the run accepts commands.
     pub adapt_steered_load: AdaptLoad,
+    /// Further commands, which have no influence on the run before they are due.
+    pub additions: Additions,
     /// The options of the built-in services, such as `lin-kv`.
     pub services: ServiceOptions,
     /// The run's main seed, from which its random choices are derived.
@@ -117,6 +119,7 @@ impl Plan {
             adversary_seed: seed,
             prefix: None,
             steering: None,
+            additions: Additions::default(),
             adapt_steered_load: |generator, _, _| generator,
             services: ServiceOptions::default(),
             seed,

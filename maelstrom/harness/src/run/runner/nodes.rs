@@ -40,6 +40,7 @@ pub(crate) struct Nodes {
 #[derive(Default)]
 pub(super) struct Node {
     is_down: bool,
+    is_paused: bool,
     /// When the current process started, in host time, unless it is the first.
     pub restarted_at: Option<Duration>,
     pub symptoms: Symptoms,
@@ -76,6 +77,10 @@ impl Nodes {
 
     pub(crate) fn is_down(&self, node: usize) -> bool {
         self.states[node].is_down
+    }
+
+    pub(crate) fn is_paused(&self, node: usize) -> bool {
+        self.states[node].is_paused
     }
 
     pub(crate) fn has_restarted(&self, node: usize) -> bool {
@@ -316,10 +321,12 @@ impl Runner<'_> {
             Action::Restart(node) if self.nodes.is_down(node) => self.restart(node),
             Action::Pause(node) if !self.nodes.is_down(node) => {
                 self.nodes.pauses += 1;
+                self.nodes.states[node].is_paused = true;
                 self.reset_setup_timeout(node, PAUSED_SETUP_TIMEOUT);
                 self.host.pause(node)
             }
             Action::Resume(node) if !self.nodes.is_down(node) => {
+                self.nodes.states[node].is_paused = false;
                 self.reset_setup_timeout(node, self.nodes.init_timeout);
                 self.host.resume(node)
             }
@@ -359,6 +366,7 @@ impl Runner<'_> {
     /// Records that a node is down, cancels its setup, and disconnects it from the network.
     fn mark_node_down(&mut self, node: usize) {
         self.nodes.states[node].is_down = true;
+        self.nodes.states[node].is_paused = false;
         self.observers.notify(Event::NodeDown(node));
         let endpoint = EndpointId::of_node(node);
         if let Some(client) = self

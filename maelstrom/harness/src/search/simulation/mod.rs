@@ -157,6 +157,7 @@ pub struct Builder<L> {
     fault_schedules: Vec<Schedule>,
     /// Individual requests and faults, each with the time at which it happens.
     commands: Option<steering::Schedule>,
+    additions: steering::Additions,
     services: ServiceOptions,
     fault_scripts: Vec<FaultScript>,
     recording: Recording,
@@ -210,6 +211,7 @@ impl<L> Builder<L> {
             faults: Rc::default(),
             fault_schedules: Vec::new(),
             commands: None,
+            additions: steering::Additions::default(),
             services: ServiceOptions::default(),
             fault_scripts: Vec::new(),
             recording: Recording::First(0),
@@ -296,6 +298,12 @@ impl<L> Builder<L> {
     pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
         Self { commands, ..self }
+    }
+
+    /// Adds commands that change only what follows them. Shrinking does not remove them.
+    #[doc(hidden)]
+    pub fn additions(self, additions: steering::Additions) -> Self {
+        Self { additions, ..self }
     }
 
     /// Configures the built-in services, for example whether the replicas of `lww-kv` converge.
@@ -501,6 +509,7 @@ impl<L> Builder<L> {
             faults: self.faults,
             nemesis: Nemesis::new(self.fault_schedules),
             steering: self.commands.map(|commands| Box::new(commands) as _),
+            additions: self.additions,
             services: self.services,
             recording: self.recording,
             keeps_states: self.watches_states,

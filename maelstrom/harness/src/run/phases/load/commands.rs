@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::faults::FaultInjector;
 use super::manual_request;
 use super::message_control::{LinkPosition, MessageAction, MessageControl};
 use crate::cluster::generator::{Generator, TimeScaled};
+use crate::cluster::nemesis::Nemesis;
 use crate::cluster::steering::{Command, IssuedCommand, MessageName, Response, Steering};
 use crate::run::observer::Event;
 use crate::run::phases::Plan;
@@ -28,6 +28,7 @@ const PLACEHOLDER_RATE: f64 = 10.0;
 const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
 /// The source of a run's commands, and the settings that they change.
+#[derive(Default)]
 pub(in crate::run::phases) struct Commands {
     /// The source, until the load phase has ended.
     source: Option<Box<dyn Steering>>,
@@ -61,6 +62,14 @@ impl Commands {
             must_match: plan.checks_convergence && !runner.host.is_real_time(),
             is_stopped: false,
         })
+    }
+
+    /// Returns an instance without a source, which can act on the same messages as `commands`.
+    pub(super) fn beside(commands: Option<&Commands>) -> Commands {
+        Commands {
+            messages: commands.and_then(|commands| commands.messages.clone()),
+            ..Commands::default()
+        }
     }
 
     /// Returns whether an interactive user controls the cluster. Such a user can restart a node that exits.
@@ -169,33 +178,44 @@ impl Commands {
     pub(super) fn execute_due(
         &mut self,
         runner: &mut Runner<'_>,
-        faults: &mut FaultInjector<'_>,
+        nemesis: &mut Nemesis,
     ) -> Result<Option<Duration>> {
         while let Some(source) = &mut self.source {
-            let now = runner.now();
-            let Some(IssuedCommand { command, answer_to }) = source.next(now) else {
+            let Some(issued) = source.next(runner.now()) else {
                 return Ok(source.next_at());
             };
-            match self.validate(runner, command) {
-                Ok(command) => {
-                    runner.observers.notify(Event::Command {
-                        at: now,
-                        command: &command,
-                    });
-                    if let Command::Request { node, body } = command {
-                        manual_request::send(runner, node_index(runner, &node), body, answer_to)?;
-                    } else {
-                        self.execute(runner, faults, &command)?;
-                        manual_request::respond(answer_to, Response::Done);
-                    }
-                }
-                Err(reason) if answer_to.is_none() => {
-                    self.report_mismatch(runner, &format!("a command was skipped: {reason}"));
-                }
-                Err(reason) => manual_request::respond(answer_to, Response::Refused(reason)),
-            }
+            self.handle(runner, nemesis, issued)?;
         }
         Ok(None)
+    }
+
+    /// Executes a command or refuses it. Returns whether it has sent a request, changed a fault or acted on a message.
+    pub(super) fn handle(
+        &mut self,
+        runner: &mut Runner<'_>,
+        nemesis: &mut Nemesis,
+        IssuedCommand { command, answer_to }: IssuedCommand,
+    ) -> Result<bool> {
+        match self.validate(runner, command) {
+            Ok(command) => {
+                runner.observers.notify(Event::Command {
+                    at: runner.now(),
+                    command: &command,
+                });
+                if let Command::Request { node, body } = command {
+                    manual_request::send(runner, node_index(runner, &node), body, answer_to)?;
+                    return Ok(true);
+                }
+                let has_effect = self.execute(runner, nemesis, &command)?;
+                manual_request::respond(answer_to, Response::Done);
+                return Ok(has_effect);
+            }
+            Err(reason) if answer_to.is_none() => {
+                self.report_mismatch(runner, &format!("a command was skipped: {reason}"));
+            }
+            Err(reason) => manual_request::respond(answer_to, Response::Refused(reason)),
+        }
+        Ok(false)
     }
 
     /// Returns the replayable form of a command, or the reason why it cannot be executed now.
@@ -240,19 +260,28 @@ impl Commands {
         Ok(command)
     }
 
-    /// Executes any command other than a request.
+    /// Executes any command other than a request. Returns whether it has changed a fault or acted on a message.
     fn execute(
         &mut self,
         runner: &mut Runner<'_>,
-        faults: &mut FaultInjector<'_>,
+        nemesis: &mut Nemesis,
         command: &Command,
-    ) -> Result<()> {
+    ) -> Result<bool> {
+        let is_paused = |node: &str| runner.nodes.is_paused(node_index(runner, node));
         match command {
+            Command::Pause { node } if is_paused(node) => {}
+            Command::Resume { node } if !is_paused(node) => {}
             Command::Traffic { rate } => self.set_traffic_rate(*rate),
             Command::Pace { pace } => self.set_pace(runner, *pace),
-            Command::Hold { message } => self.act_on(runner, message, MessageAction::Hold),
-            Command::Drop { message } => self.act_on(runner, message, MessageAction::Drop),
-            Command::Deliver { message } => self.act_on(runner, message, MessageAction::Deliver),
+            Command::Hold { message } => {
+                return Ok(self.act_on(runner, message, MessageAction::Hold));
+            }
+            Command::Drop { message } => {
+                return Ok(self.act_on(runner, message, MessageAction::Drop));
+            }
+            Command::Deliver { message } => {
+                return Ok(self.act_on(runner, message, MessageAction::Deliver));
+            }
             Command::Expect { message, kind } => {
                 if let (Some(position), Some(messages)) =
                     (link_position(runner, message), &self.messages)
@@ -262,9 +291,13 @@ impl Commands {
                 }
             }
             Command::Stop => self.stop(runner),
-            _ => return faults.update(runner, |nemesis, cx| nemesis.execute(command, cx)),
+            _ => {
+                let entry_count = runner.history.len();
+                runner.update_faults(|cx| nemesis.execute(command, cx))?;
+                return Ok(runner.history.len() > entry_count);
+            }
         }
-        Ok(())
+        Ok(false)
     }
 
     /// Ends the load phase after Ctrl-C, and lets the run continue with the next phase.
@@ -309,10 +342,16 @@ impl Commands {
         }
     }
 
-    fn act_on(&self, runner: &mut Runner<'_>, message: &MessageName, action: MessageAction) {
+    /// Returns whether the action was applied, or will be when the message is sent.
+    fn act_on(
+        &self,
+        runner: &mut Runner<'_>,
+        message: &MessageName,
+        action: MessageAction,
+    ) -> bool {
         let (Some(position), Some(messages)) = (link_position(runner, message), &self.messages)
         else {
-            return;
+            return false;
         };
         let is_applied = messages.borrow_mut().apply_action_at(position, action);
         if !is_applied {
@@ -321,6 +360,7 @@ impl Commands {
             let text = format!("message {nth} from {from} to {to} had already arrived");
             self.report_mismatch(runner, &text);
         }
+        is_applied
     }
 }
 

@@ -52,7 +52,7 @@ impl FaultInjector<'_> {
     }
 
     /// Calls `update`, which starts or ends faults, and carries out the actions that it requests.
-    pub(super) fn update(
+    fn update(
         &mut self,
         runner: &mut Runner<'_>,
         update: impl FnOnce(&mut Nemesis, &mut FaultContext<'_>) -> Vec<FaultRecord>,

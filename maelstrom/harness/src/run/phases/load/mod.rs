@@ -1,6 +1,7 @@
 //! The load phase executes the workload's operations and injects faults until the time limit. A user or a schedule may
 //! also steer it with commands.
 
+mod additions;
 mod adversary;
 mod commands;
 mod faults;
@@ -23,6 +24,7 @@ use crate::tools::decisions::Kept;
 use adversary::Attacks;
 use faults::FaultInjector;
 
+pub(super) use additions::AddedCommands;
 pub(super) use commands::Commands;
 
 /// Returns the generators of the load phase and of the final reads. The plan may replace those of the workload.
@@ -43,14 +45,17 @@ pub(super) fn generators(plan: &mut Plan, commands: Option<&mut Commands>) -> Ph
 }
 
 /// Runs the phase. Its time limit is measured from the first operation, or from `start` if there is no operation.
+///
+/// Returns the generator, which observes the history until it is dropped.
 pub(super) async fn run(
     runner: &mut Runner<'_>,
     plan: &mut Plan,
     state: &mut SharedState,
     commands: Option<&mut Commands>,
+    added: &mut AddedCommands,
     generator: Box<dyn Generator>,
     start: Duration,
-) -> Result<()> {
+) -> Result<Operations> {
     let has_traffic = plan.settings.rate > 0.0 || commands.is_some();
     let generator = match &commands {
         Some(commands) => {
@@ -81,6 +86,7 @@ pub(super) async fn run(
         },
         kept_operations: &plan.kept_operations,
         commands,
+        added,
         state,
         has_traffic,
         is_interactive,
@@ -90,7 +96,7 @@ pub(super) async fn run(
     runner.nodes.may_fail = false;
     load.state.held_partition = load.faults.attacks.held_partition;
     plan.moves = load.faults.attacks.into_moves();
-    result
+    result.map(|()| load.operations)
 }
 
 struct Load<'p> {
@@ -99,6 +105,7 @@ struct Load<'p> {
     kept_operations: &'p Kept,
     faults: FaultInjector<'p>,
     commands: Option<&'p mut Commands>,
+    added: &'p mut AddedCommands,
     state: &'p mut SharedState,
     /// Whether the workload's clients or commands may send requests.
     has_traffic: bool,
@@ -113,6 +120,7 @@ impl Load<'_> {
         // The generator sees the pending operations complete, because the final reads may depend on their results.
         loop {
             runner.process_due_events()?;
+            self.added.execute_due(runner, self.faults.nemesis)?;
             if !runner.has_pending_requests() {
                 break;
             }
@@ -135,11 +143,12 @@ impl Load<'_> {
             runner.process_due_events()?;
             let mut next_command_at = None;
             if let Some(commands) = &mut self.commands {
-                next_command_at = commands.execute_due(runner, &mut self.faults)?;
+                next_command_at = commands.execute_due(runner, self.faults.nemesis)?;
                 if commands.is_stopped {
                     break;
                 }
             }
+            self.added.execute_due(runner, self.faults.nemesis)?;
             let next_fault_at = self.faults.run_due(runner)?;
             let rng = &mut self.state.generator_rng;
             let next_operation_at = match self.operations.next(runner, rng, cutoff) {
@@ -201,12 +210,13 @@ impl Load<'_> {
         has_requests && !self.is_interactive
     }
 
-    /// Waits for the next event. In an interactive run, Ctrl-C ends only this phase.
+    /// Waits for the next event or added command. In an interactive run, Ctrl-C ends only this phase.
     async fn wait_for_event(
         &mut self,
         runner: &mut Runner<'_>,
         until: Option<Duration>,
     ) -> Result<()> {
+        let until = earliest([until, self.added.next_at()]);
         match (runner.wait_for_event(until).await, &mut self.commands) {
             (Err(error), Some(commands)) if self.is_interactive && error.is::<Interrupted>() => {
                 commands.stop_after_interrupt(runner);
