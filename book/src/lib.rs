@@ -3,8 +3,8 @@
 //!
 //! A `RunRequest` can include *commands*, one per line. Each command injects a fault or a client operation at a given
 //! time. The request fully determines the run, so a web page does not need to keep a cluster running. To inject a
-//! fault, the page appends a command to the request and reruns the simulation. Up to the time of that command, the new
-//! run is identical to the old run.
+//! fault, the page puts a command into the request's [`added`](RunRequest::added) and reruns the simulation. Up to the
+//! time of that command, the new run is identical to the old run.
 //!
 //! ```
 //! let request = book::RunRequest {

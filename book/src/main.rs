@@ -16,6 +16,10 @@ Usage: glomers-book < REQUESTS       handles one request per line, such as
 ";
 
 fn main() -> ExitCode {
+    // A page only calls `turn`, so the module needs no command line.
+    if cfg!(target_family = "wasm") {
+        return ExitCode::SUCCESS;
+    }
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let result = match arguments[..] {

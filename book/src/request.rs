@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use eddy_harness::check::Availability;
 use eddy_harness::nemesis::Faults;
 use eddy_harness::simulation::Reduction;
-use eddy_harness::steering::Schedule;
+use eddy_harness::steering::{Additions, Schedule};
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, Challenge, Setting, Step};
@@ -24,6 +24,10 @@ const MAX_LATENCY_MS: u64 = 10_000;
 /// The maximum duration of the main phase, in seconds. The main phase is the part of a run in which clients send
 /// requests.
 const MAX_SECONDS: u64 = 120;
+
+/// The latest time of an added command, in seconds. The run waits for the command, so a later one would keep the reader
+/// waiting too long. `edits.js` has the same number.
+const MAX_ADDED_AT: u64 = 180;
 
 /// The maximum number of client threads.
 const MAX_CLIENTS: usize = 1000;
@@ -58,6 +62,9 @@ pub struct RunRequest {
     /// send a client request.
     #[serde(default)]
     pub commands: String,
+    /// More commands, in the same format. Unlike `commands`, they [change only what follows them](Additions).
+    #[serde(default)]
+    pub added: String,
     /// The faults to inject at random times, such as `partition`. The names are the same as for `eddy test --nemesis`.
     #[serde(default)]
     pub faults: Vec<String>,
@@ -88,6 +95,7 @@ pub(crate) struct ResolvedRequest {
     /// The number of nodes, the request rate, the latency and the duration.
     pub setting: Setting,
     pub commands: Schedule,
+    pub added: Additions,
     pub faults: Vec<String>,
     pub concurrency: Option<usize>,
     pub availability: Option<Availability>,
@@ -145,6 +153,13 @@ impl RunRequest {
         let commands = Schedule::parse(&self.commands, &node_names)
             .and_then(|commands| commands.require_rates_up_to(MAX_RATE))
             .and_then(|commands| network.adapt_schedule(commands));
+        let added = Schedule::parse_lines(&self.added, &node_names)
+            .and_then(|added| {
+                let last = added.iter().map(|added| added.at.as_secs()).max();
+                value_in_range("at", last, 0, 0..=MAX_ADDED_AT)?;
+                network.adapt_schedule(Schedule::exact(added))
+            })
+            .map_err(|problem| format!("added, {problem}"))?;
         let fault_registry = Faults::default();
         for fault in &self.faults {
             fault_registry.find(fault)?;
@@ -154,6 +169,7 @@ impl RunRequest {
             seed: self.seed.unwrap_or(1),
             setting,
             commands: commands.map_err(|problem| format!("commands, {problem}"))?,
+            added: Additions::new(added),
             faults: self.faults.clone(),
             concurrency: self
                 .concurrency

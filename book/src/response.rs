@@ -49,6 +49,9 @@ pub struct RunResponse {
     figures: Vec<Metric>,
     /// The run's metrics, as `eddy test` names and formats them.
     panel: Vec<PanelMetric>,
+    /// Whether each of the request's added commands had an effect, in the order of their times. The list lacks those
+    /// that came after the start of the final reads.
+    pub effects: Vec<bool>,
     /// The recording of the run, in the format of Eddy's web player. The message bodies are stored separately, in
     /// `bodies`. This field is `null` if the request has the `brief` flag.
     pub run: Json,
@@ -132,6 +135,7 @@ impl RunResponse {
             explanation: describe_abort(run).or_else(|| run.results().explanation()),
             story: anomaly_explanation.map(AnomalyExplanation::from),
             figures: metrics(run, &table),
+            effects: request.added.effects(),
             run: columns,
             bodies,
         }
@@ -174,6 +178,7 @@ pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
     }
     let mut simulation = Simulation::new(request.seed)
         .latency(Latency::constant(ms(setting.latency_ms)))
+        .additions(request.added.clone())
         .record_all_messages();
     if request.watches_states {
         simulation = simulation.watch_states();

@@ -17,8 +17,8 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 
 /**
  * A request; see `request.rs`.
- * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, faults?: string[],
- *   concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean,
+ * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, added?: string,
+ *   faults?: string[], concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean,
  *   network?: 'maelstrom' | 'independent', shrunk?: string }} Question
  */
 
@@ -45,6 +45,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @property {{ anomaly: string, headline: string, events: { time: number, text: string }[], wide: string, narrow: string } | null} story
  * @property {{ name: string, value: number }[]} figures
  * @property {PanelMetric[]} panel
+ * @property {boolean[]} effects  whether each added command had an effect
  * @property {import('../../../maelstrom/src/report/assets/player/load.js').RunData} run
  * @property {string[]} bodies
  * @property {Warning[]} [warnings]  the mistakes of the reader's nodes that the checker does not look for
@@ -57,9 +58,14 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  */
 const WATCHDOG_MS = 20_000;
 
+const IS_FILE = location.protocol === 'file:';
+
 const UNRESPONSIVE =
   `The run was stopped because it made no progress for ${WATCHDOG_MS / 1000} seconds. ` +
   'Look for a very slow step, such as a regular expression that backtracks or a loop over a huge array.';
+
+/** The simulator's files did not arrive, or arrived damaged. */
+class DownloadError extends Error {}
 
 /**
  * Loads the simulator, and passes it to `start` with the page's description and challenge.
@@ -74,8 +80,13 @@ export async function openPage(start) {
     await start(about, clusters, challenge);
   } catch (error) {
     const reason = error instanceof Error ? error.message : error;
-    by('summary').textContent = `The cluster cannot run in this browser: ${reason}`;
-    throw error;
+    const isDownload = error instanceof DownloadError;
+    const message = isDownload
+      ? `The download of the simulator failed (${reason}). ${IS_FILE ? 'The book needs all its files.' : 'Reload the page to try again.'}`
+      : `The cluster cannot run in this browser: ${reason}`;
+    by('summary').textContent = message;
+    by('stage').classList.add('unavailable');
+    if (!isDownload) throw error;
   }
 }
 
@@ -140,7 +151,7 @@ export class Clusters {
    */
   async catalog() {
     const all = await this.send('"catalog"');
-    if (all.error) throw new Error(all.error);
+    if (all.error) throw all.isDamaged ? new DownloadError(all.error) : new Error(all.error);
     return all;
   }
 
@@ -164,16 +175,20 @@ export class Clusters {
  * @param {string} root
  */
 function load(root) {
-  const isFile = location.protocol === 'file:';
-  return isFile
-    ? fromScript(`${root}clusters.js`)
-    : Promise.all(['unpack.wasm.gz', 'clusters.wasm.lzma'].map((name) => fetched(root + name)));
+  /** @type {<T>(name: string, get: (address: string) => Promise<T>) => Promise<T>} */
+  const download = (name, get) =>
+    get(root + name).catch(({ message }) => {
+      throw new DownloadError(`${name}: ${message}`);
+    });
+  return IS_FILE
+    ? download('clusters.js', fromScript)
+    : Promise.all(['unpack.wasm.gz', 'clusters.wasm.lzma'].map((name) => download(name, fetched)));
 }
 
 /** @param {string} address */
 async function fetched(address) {
   const response = await fetch(address);
-  if (!response.ok) throw new Error(`${address}: ${response.status}`);
+  if (!response.ok) throw new Error(`HTTP status ${response.status}`);
   return response.arrayBuffer();
 }
 
@@ -183,11 +198,13 @@ async function fetched(address) {
  */
 async function fromScript(address) {
   await new Promise((resolve, reject) => {
-    const script = Object.assign(document.createElement('script'), { src: address, onload: resolve, onerror: reject });
+    const onerror = () => reject(new Error('the file cannot be read'));
+    const script = Object.assign(document.createElement('script'), { src: address, onload: resolve, onerror });
     document.head.append(script);
   });
   // @ts-ignore: the script sets it.
   const packed = /** @type {string[]} */ (globalThis.CLUSTERS);
+  if (!packed) throw new Error('the file is damaged');
   return packed.map(decodeBase64);
 }
 

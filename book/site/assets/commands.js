@@ -2,6 +2,7 @@
 
 import { by, element } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 import { Marks } from '../../../maelstrom/src/report/assets/player/marks.js';
+import { parseCommands } from './edits.js';
 
 /** @typedef {import('./clusters.js').Spec} Spec */
 
@@ -12,8 +13,8 @@ import { Marks } from '../../../maelstrom/src/report/assets/player/marks.js';
 
 /** The time between two questions while a command is dragged, in milliseconds. */
 const DRAGGED_MS = 150;
-/** Values given by hand begin here: the workload's own do not get that far in a short run. */
-const FIRST_NEW = 1001;
+/** Values given by hand begin here: the book's longest load has 30,000 operations, whose values stay below. */
+const FIRST_NEW = 100_001;
 
 export class Commands {
   /**
@@ -33,6 +34,8 @@ export class Commands {
     /** The commands above the bar of time. @type {Marks | undefined} */
     this.marks = undefined;
     this.draggedAt = 0;
+    /** What the run on the page made of the commands. @type {Pick<import('./edits.js').Edit, 'ignored' | 'repairs'>} */
+    this.edit = { ignored: new Map(), repairs: [] };
     by('break').onclick = ({ target }) => {
       const what = target instanceof HTMLElement ? target.dataset.do : undefined;
       if (what) this.give(what);
@@ -45,8 +48,25 @@ export class Commands {
    */
   mark(stage) {
     this.marks = new Marks(by('marks'), stage.span, (commands, isFinal) => this.drag(commands, isFinal), (at) => stage.seek(at * 1e6));
-    stage.onSpan = () => this.marks?.draw(this.list);
-    this.marks.draw(this.list);
+    stage.onSpan = () => this.drawMarks();
+  }
+
+  drawMarks() {
+    this.marks?.draw(this.list, this.edit.repairs);
+  }
+
+  /**
+   * Shows which commands had no effect, and what the simulator did without a command.
+   * @param {import('./edits.js').Edit} edit
+   */
+  show(edit) {
+    this.edit = edit;
+    this.write();
+    const notes = [...edit.ignored].map(([command, reason]) => `“${textOf(command)}” had no effect: ${reason}.`);
+    if (edit.repairs.length) {
+      notes.push(`Every fault ends before the final reads, so the simulator added ${edit.repairs.map((repair) => `“${textOf(repair)}”`).join(', ')}.`);
+    }
+    by('effects').textContent = notes.join(' ');
   }
 
   /**
@@ -62,35 +82,12 @@ export class Commands {
     this.onChange();
   }
 
-  /** The lines of the schedule. */
-  get lines() {
-    return this.list.map((command) => JSON.stringify(command)).join('\n');
-  }
-
-  /**
-   * Returns the lines of the schedule, followed by commands that end its faults just before the run ends.
-   *
-   * A fault that nothing ends lasts only until the last request, so without random requests it would have no effect.
-   * @param {number} seconds  the length of the run
-   */
-  linesUntil(seconds) {
-    const at = seconds - 0.001;
-    /** @type {Command[]} */
-    const ending = [{ at, do: 'heal' }];
-    for (const node of this.nodes) {
-      const given = this.list.filter((command) => command.node === node).map((command) => command.do);
-      if (given.lastIndexOf('kill') > given.lastIndexOf('restart')) ending.push({ at, do: 'restart', node });
-      else if (given.lastIndexOf('pause') > given.lastIndexOf('resume')) ending.push({ at, do: 'resume', node });
-    }
-    return [...this.list, ...ending].map((command) => JSON.stringify(command)).join('\n');
-  }
-
   /**
    * Takes the lines of a schedule in place of all commands.
    * @param {string} lines
    */
   set(lines) {
-    this.list = lines.split('\n').filter((line) => /^\s*\{/.test(line)).map((line) => JSON.parse(line));
+    this.list = parseCommands(lines);
     this.write();
   }
 
@@ -149,17 +146,22 @@ export class Commands {
 
   /** Lists the commands; each can be taken back. */
   write() {
-    this.marks?.draw(this.list);
+    this.drawMarks();
     by('commands').replaceChildren(...this.list.map((command) => {
-      const text = `${command.at.toFixed(1)} s: ${wordsOf(command)}`;
+      const text = textOf(command);
       const back = element('button', { textContent: '✕', title: 'Remove', ariaLabel: `Remove ${text}` });
       back.onclick = () => {
         this.list = this.list.filter((other) => other !== command);
         this.changed();
       };
-      return element('li', {}, text, back);
+      return element('li', { className: this.edit.ignored.has(command) ? 'ignored' : '' }, element('span', {}, text), back);
     }));
   }
+}
+
+/** @param {Command} command */
+function textOf(command) {
+  return `${command.at.toFixed(1)} s: ${wordsOf(command)}`;
 }
 
 /** @param {Command} command */

@@ -30,7 +30,7 @@ export function stepTable(caption, results, current, onStep) {
     const cells = texts.map((text) => element('td', { className: 'n' }, text));
     return element('tr', {}, element('td', {}, button), element('td', {}, badge(result)), ...cells);
   });
-  const titles = element('tr', { className: 'titles' }, element('td', { colSpan: 2 }), ...titleCells(columns));
+  const titles = element('tr', { className: 'titles' }, element('td'), element('td'), ...titleCells(columns));
   const table = element(
     'table',
     {},
@@ -40,7 +40,7 @@ export function stepTable(caption, results, current, onStep) {
     ...rows,
   );
   const definitions = new Set(metrics.flatMap(({ definition }) => definition ?? []));
-  return element('div', {}, table, ...[...definitions].map(tableNote));
+  return element('div', {}, element('div', { className: 'scroll' }, table), ...[...definitions].map(tableNote));
 }
 
 /**

@@ -2,11 +2,13 @@
 
 import { by, element } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 import { stepTable, tableNote } from './comparison.js';
+import { runEdited } from './edits.js';
 import { citedMetrics, shownMetrics } from './metrics.js';
 import { Runs } from './runs.js';
 import { Scene } from './scene.js';
+import { VerdictView } from './view.js';
 
-/** @typedef {import('./clusters.js').Answer} Answer */
+/** @typedef {import('./edits.js').EditedAnswer} Answer */
 /** @typedef {import('./clusters.js').Clusters} Clusters */
 /** @typedef {import('./clusters.js').Challenge} Challenge */
 /** @typedef {import('./clusters.js').Question} Question */
@@ -41,16 +43,10 @@ import { Scene } from './scene.js';
  * @property {boolean} isEdited
  */
 
-/** How long a run continues after the reader's last command, in seconds, so that its effect can be seen. */
-const AFTER = 6;
-/** The longest run, in seconds. */
-const SECONDS_MAX = 120;
 /** Runs with more messages are not repeated for all steps. */
 const COMPARED_MAX = 4000;
 /** The comparison waits this long, so that it does not hold up the next of several quick changes. */
 const COMPARE_DELAY_MS = 150;
-/** The width from which the cluster is beside the text, as in `book.css`. */
-const SIDE_BY_SIDE = '(width > 62rem)';
 
 const VARIANT = 'The lesson does not cover this variant, so it has no scenario of its own. DESIGN.md describes it.';
 const SCRIPTED = 'With so few requests, messages in the background can dominate msgs/op.';
@@ -84,13 +80,9 @@ export class Lesson {
     this.shown = undefined;
     /** The loads on both sides of the last choice of a step or scenario. @type {{ before: Load, now: Load } | undefined} */
     this.change = undefined;
-    /** The number of the run with which the page opened, which must not scroll the page. */
+    /** The number of the run with which the page opened. */
     this.openingNumber = 0;
-    /** Whether the reader holds a button down, as during a drag. */
-    this.isPointerDown = false;
-    for (const type of /** @type {const} */ (['pointerdown', 'pointermove', 'pointerup', 'pointercancel'])) {
-      document.addEventListener(type, ({ buttons }) => (this.isPointerDown = buttons > 0), { capture: true });
-    }
+    this.view = new VerdictView();
     this.scene = new Scene(challenge.requests, () => this.simulate(false));
     this.requestCount = 0;
     this.offerSteps();
@@ -123,19 +115,13 @@ export class Lesson {
     if (address.href !== location.href) history.replaceState(history.state, '', address);
   }
 
-  /** Whether the commands differ from the scenario's, so that the lesson's claims do not apply. */
+  /** Whether the commands differ from the scenario's, with or without effect. */
   get isEdited() {
     return inTimeOrder(this.scene.commands.list) !== this.ownCommands;
   }
 
   get scenario() {
     return this.run === undefined ? undefined : this.about.runs[this.run];
-  }
-
-  /** The length of the run without the reader's commands. */
-  get usualSeconds() {
-    const step = this.challenge.steps.find(({ name }) => name === this.step);
-    return this.scenario?.request.seconds ?? step?.setting.seconds ?? 0;
   }
 
   /** Makes a button for each step above the cluster. */
@@ -147,7 +133,7 @@ export class Lesson {
       button.onclick = () => {
         this.selectStep(name);
         const heading = document.querySelector(`h2:has([data-step="${name}"])`);
-        if (matchMedia(SIDE_BY_SIDE).matches) heading?.scrollIntoView({ block: 'start' });
+        if (this.view.isSideBySide) heading?.scrollIntoView({ block: 'start' });
       };
       by('steps').append(button);
     }
@@ -160,7 +146,7 @@ export class Lesson {
       if (!run || !step) continue;
       button.onclick = () => {
         this.selectScenario(run, step);
-        if (matchMedia(SIDE_BY_SIDE).matches) return;
+        if (this.view.isSideBySide) return;
         by('back').hidden = false;
         by('back').onclick = () => {
           by('back').hidden = true;
@@ -215,14 +201,12 @@ export class Lesson {
     return this.simulate(true);
   }
 
-  /** @returns {Question} */
+  /**
+   * Returns the request for the current step in the scenario as the lesson has it.
+   * @returns {Question}
+   */
   request() {
-    const { commands } = this.scene;
-    const request = { ...this.scenario?.request, challenge: this.challenge.name, step: this.step };
-    if (!this.isEdited) return request;
-    const last = Math.max(0, ...commands.list.map(({ at }) => at));
-    const seconds = Math.min(SECONDS_MAX, Math.max(this.usualSeconds, Math.ceil(last + AFTER)));
-    return { ...request, seconds, commands: commands.linesUntil(seconds) };
+    return { ...this.scenario?.request, challenge: this.challenge.name, step: this.step };
   }
 
   /**
@@ -236,35 +220,24 @@ export class Lesson {
     // While a command is dragged, requests arrive faster than they can be simulated. Only the latest one runs.
     await this.runs.idle;
     if (number !== this.requestCount) return;
-    const answer = await this.runs.recorded(request);
+    const answer = await runEdited((question) => this.runs.recorded(question), request, this.scene.commands.list);
     if (number !== this.requestCount) return;
     by('stage').classList.remove('pending');
     if (answer.error === undefined) this.show(answer, rewinds);
     else this.showError(answer.error);
-    if (number !== this.openingNumber) this.revealVerdict(rewinds);
+    if (number === this.openingNumber) this.view.open();
+    else this.view.reveal(rewinds);
     document.documentElement.dataset.shown = `${this.step} ${number}`;
-    if (answer.error === undefined) await this.compare(request, answer, number);
-  }
-
-  /**
-   * Scrolls to the verdict, unless the reader is dragging something or has left the cluster in the meantime.
-   * @param {boolean} rewinds
-   */
-  revealVerdict(rewinds) {
-    const { top, bottom } = by('stage').getBoundingClientRect();
-    if (this.isPointerDown || top >= innerHeight || bottom <= 0) return;
-    // Where not everything fits, a later call wins. On a narrow screen, the metrics would push the cluster out of view.
-    if (matchMedia(SIDE_BY_SIDE).matches) {
-      if (rewinds) by('stage').scrollTop = 0;
-      by('verdict').querySelector('dl')?.scrollIntoView({ block: 'nearest' });
-      if (rewinds) by('summary').scrollIntoView({ block: 'nearest' });
-    }
-    by('verdict').firstElementChild?.scrollIntoView({ block: 'nearest' });
+    if (answer.error !== undefined) return;
+    await this.suggestFix(answer, number);
+    if (number === this.requestCount) await this.compare(answer, number);
   }
 
   /** @param {string} error */
   showError(error) {
     by('verdict').replaceChildren(element('p', {}, `This scenario cannot run: ${error}`));
+    by('outcome').replaceChildren();
+    by('effects').replaceChildren();
     by('picture').hidden = true;
     by('compare').hidden = true;
     by('story').replaceChildren();
@@ -277,9 +250,7 @@ export class Lesson {
    */
   show(answer, rewinds) {
     const { name, steps } = this.challenge;
-    const { setting } = answer;
-    // A quiet cluster records nothing after the last command, but the reader needs that time to give the next one.
-    if (this.isEdited) answer.run.end = Math.max(answer.run.end, setting.seconds * 1e6);
+    const { setting, edit } = answer;
     this.scene.show(answer, rewinds, answer.step, citedMetrics(this.about, this.run));
     if (rewinds) {
       const { list } = this.scene.commands;
@@ -287,7 +258,7 @@ export class Lesson {
       this.scene.stage?.cue(answer.story?.events[0]?.time ?? (decisive?.at ?? 0) * 1e6);
     }
     const summary = steps.find((step) => step.name === answer.step)?.summary ?? '';
-    const scenario = this.run ? `Scenario “${this.run}”${this.isEdited ? ', edited' : ''}: ` : '';
+    const scenario = this.run ? `Scenario “${this.run}”${edit.isEffective ? ', edited' : ''}: ` : '';
     const load = describeLoad(setting, this.scenario?.request);
     by('summary').replaceChildren(
       element('b', {}, steps.length > 1 ? answer.step : name),
@@ -300,7 +271,7 @@ export class Lesson {
     // The notes join the verdict's headline, which is in view after a run even if the summary is not.
     const headline = by('verdict').firstElementChild;
     if (this.change?.now.key === current.key) headline?.append(...changeNote(this.change.before, current));
-    if (this.isEdited) headline?.append(...extensionNote(this.usualSeconds, setting.seconds));
+    headline?.append(...extensionNote(setting.seconds, edit.until));
     if (isScripted(setting))
       by('verdict').append(element('div', { className: 'quiet' }, element('small', {}, SCRIPTED)));
     by('advice').replaceChildren(...this.advice(answer));
@@ -325,39 +296,57 @@ export class Lesson {
   }
 
   /**
-   * Returns what to look for or to try next.
+   * Returns what to look for or to try next after a valid run.
    * @param {Answer} answer
    * @returns {(string | Node)[]}
    */
-  advice({ step, verdict }) {
-    const claim = this.scenario?.claim;
-    if (verdict !== 'valid') {
-      const fix = claim?.step === step && claim.fixedBy;
-      return fix ? [runButton(`Try step “${fix}” in the same scenario`, () => this.switchStep(fix))] : [];
-    }
+  advice({ step, verdict, edit }) {
+    if (verdict !== 'valid') return [];
     const planned = this.about.steps.find(({ name }) => name === step);
     if (!planned) return this.about.steps.length ? [VARIANT] : [];
-    if (planned.run === this.run && !this.isEdited) return planned.note ? [planned.note] : [];
+    if (planned.run === this.run && !edit.isEffective) return planned.note ? [planned.note] : [];
     const own = this.about.runs[planned.run].claim;
     if (own.step !== step || own.expect !== 'invalid') return [];
     return [
       'This step passes here, but fails in ',
       runButton(`scenario “${planned.run}”`, () => this.selectStep(step)),
-      this.isEdited ? ' without your changes.' : '',
+      edit.isEffective ? ' without your changes.' : '',
     ];
   }
 
   /**
-   * Compares all steps under the lesson's own load, and in the current scenario if that is another one.
-   * @param {Question} request
+   * Offers the step that fixes the scenario, if it also fixes the run on the page.
    * @param {Answer} answer
    * @param {number} number
    */
-  async compare(request, answer, number) {
+  async suggestFix({ step, verdict, edit }, number) {
+    const claim = this.scenario?.claim;
+    const fix = verdict !== 'valid' && claim?.step === step && claim.fixedBy;
+    if (!fix) return;
+    // The build has run the scenario as the lesson has it. A command without effect here can have one in another step.
+    const isFixed = (!edit.isEffective && edit.ignored.size === 0) || (await this.summary(fix)).verdict === 'valid';
+    if (!isFixed || number !== this.requestCount) return;
+    by('advice').replaceChildren(runButton(`Try step “${fix}” in the same scenario`, () => this.switchStep(fix)));
+  }
+
+  /**
+   * Returns the verdict and the metrics of a step in the current scenario, with the current commands.
+   * @param {string} step
+   */
+  summary(step) {
+    return runEdited((question) => this.runs.summary(question), { ...this.request(), step }, this.scene.commands.list);
+  }
+
+  /**
+   * Compares all steps under the lesson's own load, and in the current scenario if that is another one.
+   * @param {Answer} answer
+   * @param {number} number
+   */
+  async compare(answer, number) {
     const { comparison, runs, storedResults } = this.about;
     const isStored =
       storedResults.length > 0 &&
-      !this.isEdited &&
+      !answer.edit.isEffective &&
       comparison !== null &&
       JSON.stringify(this.scenario?.request) === JSON.stringify(runs[comparison].request);
     const stored = this.storedTable(isStored ? answer.step : undefined);
@@ -367,7 +356,7 @@ export class Lesson {
       const isSmall = answer.bodies.length <= COMPARED_MAX;
       const note = tableNote(isSmall ? COMPARING : TOO_LARGE);
       by('compare').append(note);
-      const table = isSmall && (await this.scenarioTable(request, answer, number));
+      const table = isSmall && (await this.scenarioTable(answer, number));
       if (number !== this.requestCount) return;
       if (table) note.replaceWith(table);
     }
@@ -390,18 +379,17 @@ export class Lesson {
   }
 
   /**
-   * Runs every step in the scenario of `request`, and returns their table. Gives up if another run is requested.
-   * @param {Question} request
+   * Runs every step in the current scenario, and returns their table. Gives up if another run is requested.
    * @param {Answer} answer
    * @param {number} number
    */
-  async scenarioTable(request, answer, number) {
+  async scenarioTable(answer, number) {
     await new Promise((resolve) => setTimeout(resolve, COMPARE_DELAY_MS));
     const cited = citedMetrics(this.about, this.run);
     const results = [];
     for (const { name } of this.steps) {
       if (number !== this.requestCount) return undefined;
-      const result = name === answer.step ? answer : await this.runs.summary(request, name);
+      const result = name === answer.step ? answer : await this.summary(name);
       if (result.error !== undefined) continue;
       // A few scripted requests would make a step that works in the background look the most expensive.
       results.push({ ...result, panel: isScripted(result.setting) ? [] : shownMetrics(result, cited) });
@@ -423,13 +411,13 @@ function changeNote(before, now) {
 }
 
 /**
- * Returns a note that the commands have made a run longer than usual, if they have.
- * @param {number} usual  in seconds
- * @param {number} seconds
+ * Returns a note that a command has made a run last longer than its load, if it has.
+ * @param {number} seconds  the length of the load
+ * @param {number} until  the time in seconds to which the run continues because of a command
  */
-function extensionNote(usual, seconds) {
-  if (seconds <= usual) return [];
-  const reason = ` from ${usual} s to ${seconds} s to show the effect of the last command. That alone can change the verdict.`;
+function extensionNote(seconds, until) {
+  if (until <= seconds) return [];
+  const reason = ` to show the effect of your last command until ${until.toFixed(1)} s. The load was not. The extra time alone can change the verdict.`;
   return [element('small', {}, element('b', {}, 'The run was extended'), reason)];
 }
 

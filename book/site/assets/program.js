@@ -32,7 +32,6 @@ export async function start(program) {
  * @param {WebAssembly.Module} program
  */
 async function open(program) {
-  const words = [new TextEncoder().encode('glomers-book\0')];
   /** @type {Uint8Array} */
   let given = new Uint8Array();
   /** @type {Record<1 | 2, Uint8Array[]>} */
@@ -48,16 +47,6 @@ async function open(program) {
     bytes(view().getUint32(list + 8 * i, true), view().getUint32(list + 8 * i + 4, true)));
   /** @type {Record<string, Function>} */
   const wasi = {
-    args_sizes_get: (/** @type {number} */ count, /** @type {number} */ size) =>
-      set(count, words.length) || set(size, words.reduce((sum, word) => sum + word.length, 0)),
-    args_get(/** @type {number} */ list, /** @type {number} */ to) {
-      for (const word of words) {
-        set(list, to);
-        bytes(to, word.length).set(word);
-        [list, to] = [list + 4, to + word.length];
-      }
-      return 0;
-    },
     environ_sizes_get: (/** @type {number} */ count, /** @type {number} */ size) => set(count, 0) || set(size, 0),
     environ_get: () => 0,
     clock_time_get: (/** @type {number} */ _clock, /** @type {bigint} */ _precision, /** @type {number} */ to) =>

@@ -25,12 +25,11 @@ export class Runs {
   }
 
   /**
-   * Returns the verdict and the metrics of a step in the scenario of `request`.
+   * Returns the verdict and the metrics of a run.
    * @param {Question} request
-   * @param {string} step
    */
-  summary(request, step) {
-    return this.cached(this.summaries, { ...request, step, brief: true });
+  summary(request) {
+    return this.cached(this.summaries, { ...request, brief: true });
   }
 
   /**

@@ -5,7 +5,7 @@ import { Commands } from './commands.js';
 import { Stage } from './stage.js';
 import { showVerdict, writeEvents } from './verdict.js';
 
-/** @typedef {import('./clusters.js').Answer} Answer */
+/** @typedef {import('./edits.js').EditedAnswer} Answer */
 
 export class Scene {
   /**
@@ -38,11 +38,12 @@ export class Scene {
     }
     const { stage } = this;
     commands.offer(Array.from({ length: answer.setting.nodes }, (_, i) => `n${i}`), this.requests);
+    commands.show(answer.edit);
     for (const button of by('steps').children) {
       if (button.textContent === name) button.setAttribute('aria-current', 'step');
       else button.removeAttribute('aria-current');
     }
-    showVerdict(answer, (time) => stage.seek(time), cited);
+    showVerdict(answer, name, (time) => stage.seek(time), cited);
     const events = /** @type {HTMLDetailsElement} */ (by('events'));
     events.ontoggle = () => events.open && writeEvents(stage.recording);
     if (events.open) writeEvents(stage.recording);

@@ -9,7 +9,7 @@ import { notes } from '../../../maelstrom/src/report/assets/player/notes.js';
 import { Span } from '../../../maelstrom/src/report/assets/player/span.js';
 import { TimeBar } from '../../../maelstrom/src/report/assets/player/timebar.js';
 
-/** @typedef {import('./clusters.js').Answer} Answer */
+/** @typedef {import('./edits.js').EditedAnswer} Answer */
 
 /** The time that learning from messages may take of each frame, in milliseconds. */
 const LEARNING_MS = 8;
@@ -102,8 +102,9 @@ export class Stage {
    * the last reads.
    * @param {Answer} answer
    */
-  showMainPhase({ setting }) {
-    [this.span.from, this.span.to] = [0, Math.min(this.span.bounds[1], (setting.seconds + 0.5) * 1e6)];
+  showMainPhase({ setting, edit }) {
+    const seconds = Math.max(setting.seconds, edit.until, ...edit.repairs.map(({ at }) => at));
+    [this.span.from, this.span.to] = [0, Math.min(this.span.bounds[1], (seconds + 0.5) * 1e6)];
   }
 
   offerPaces() {

@@ -25,15 +25,18 @@ export function badge({ verdict }) {
 /**
  * Shows the verdict of a run.
  * @param {Answer} answer
+ * @param {string} name  the step, or the part of the challenge, that ran
  * @param {(time: number) => void} onTime  goes to a moment
  * @param {string[]} cited  the names of the metrics to show besides the main ones
  */
-export function showVerdict(answer, onTime, cited) {
+export function showVerdict(answer, name, onTime, cited) {
   const { verdict, reason, story } = answer;
   const why = verdict === 'valid' ? 'The checker found no anomaly.' : story?.headline ?? reason ?? '';
   const metrics = shownMetrics(answer, cited).map(({ label, text, definition }) =>
     element('div', { title: definition ?? '' }, element('dt', {}, label), element('dd', {}, text)));
-  by('verdict').replaceChildren(element('p', {}, badge(answer), ` ${why}`), element('dl', {}, ...metrics));
+  const headline = () => [badge(answer), ' ', element('b', {}, `${name}:`), ` ${why}`];
+  by('verdict').replaceChildren(element('p', {}, ...headline()), element('dl', {}, ...metrics));
+  by('outcome').replaceChildren(...headline());
   const okFraction = answer.figures.find(({ name }) => name === 'ok-fraction')?.value ?? 1;
   if (verdict === 'valid' && okFraction < 1) by('verdict').append(element('small', { className: 'quiet' }, FAILURES_ARE_ALLOWED));
   const picture = by('picture');
@@ -58,7 +61,7 @@ export function writeEvents({ messages, operations, faults, endpoints }) {
     ...faults.flatMap(({ name, from, to, place }) => [{ time: from, text: `${name} ${place} begins` }, { time: to, text: `${name} ${place} ends` }]),
     ...operations.map((operation) => ({ time: operation.invoked, text: `${operation.client || 'a client'}: ${wordsOf(operation)}, ${operation.outcome}` })),
     ...between.map(({ sent, from, to, type, fate, body }) => ({ time: sent, text: `${from} to ${to}: ${type} ${body.slice(0, 80)}${fate === 'received' ? '' : `, ${fate || 'in flight'}`}` })),
-  ].sort((a, b) => a.time - b.time);
+  ].filter(({ time }) => time < Infinity).sort((a, b) => a.time - b.time);
   const list = events.slice(0, EVENTS_MAX).map(({ time, text }) => element('li', {}, `${(time / 1e6).toFixed(3)} s  ${text}`));
   if (events.length > EVENTS_MAX) list.push(element('li', {}, `and ${events.length - EVENTS_MAX} more`));
   by('events').querySelector('ol')?.replaceChildren(...list);

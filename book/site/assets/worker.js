@@ -11,6 +11,12 @@ import { run, start } from './program.js';
 /** The time between two signs of life for the page's watchdog, in milliseconds. */
 const HEARTBEAT_MS = 250;
 
+/** The bytes with which every WebAssembly module begins. */
+const WASM_MAGIC = '\0asm';
+
+/** A file of the simulator is not what the site holds. */
+class DamagedError extends Error {}
+
 /** @type {Promise<WebAssembly.Module>} */
 let program;
 /** What answers a line. @type {((line: string) => string) | undefined} */
@@ -42,7 +48,8 @@ globalThis.onmessage = async ({ data }) => {
     // The module may have stopped in the middle of something.
     ask = undefined;
     const line = error instanceof LimitError ? error.line : undefined;
-    return { error: error instanceof Error ? error.message : `${error}`, line, output: nodes?.log.output };
+    const isDamaged = error instanceof DamagedError;
+    return { error: error instanceof Error ? error.message : `${error}`, line, isDamaged, output: nodes?.log.output };
   });
   postMessage({ id: data.id, answer });
 };
@@ -54,7 +61,19 @@ async function unpack({ unpacker, clusters }) {
   // Some servers unpack gzip themselves.
   const isPacked = new Uint8Array(unpacker, 0, 2)[0] === 0x1f;
   const code = new Response(isPacked ? stream.pipeThrough(new DecompressionStream('gzip')) : stream);
-  return WebAssembly.compile(await run(await WebAssembly.compile(await code.arrayBuffer()), new Uint8Array(clusters)));
+  const first = await compile(code.arrayBuffer().then((buffer) => new Uint8Array(buffer)));
+  return compile(run(first, new Uint8Array(clusters)));
+}
+
+/**
+ * Compiles an unpacked module. An error of the unpacking is the download's, and one of the compiler is the browser's.
+ * @param {Promise<Uint8Array<ArrayBuffer>>} unpacking
+ */
+async function compile(unpacking) {
+  const bytes = await unpacking.catch(() => new Uint8Array());
+  const start = new TextDecoder().decode(bytes.subarray(0, WASM_MAGIC.length));
+  if (start !== WASM_MAGIC) throw new DamagedError('a file is incomplete or damaged');
+  return WebAssembly.compile(bytes);
 }
 
 /** @param {Request} request */

@@ -54,6 +54,30 @@ fn correct_steps_are_valid_and_final_solutions_report_their_state() {
 }
 
 #[test]
+fn added_command_reports_its_effect_and_must_not_be_too_late() {
+    let with_added = |added: &str| {
+        respond(&RunRequest {
+            added: added.to_owned(),
+            seconds: Some(2),
+            ..RunRequest::for_challenge("broadcast")
+        })
+    };
+    let added = r#"
+        {"at":1,"do":"resume","node":"n0"}
+        {"at":1,"do":"heal"}
+        {"at":5,"do":"pause","node":"n0"}
+        {"at":5,"do":"pause","node":"n0"}
+        {"at":6,"do":"cut","groups":[["n0"],["n1","n2"]]}
+        {"at":6,"do":"cut","groups":[["n0"],["n1"]]}
+        {"at":60,"do":"kill","node":"n0"}
+    "#;
+    let effects = with_added(added).unwrap().effects;
+    assert_eq!(effects, [false, false, true, false, true, false]);
+    let error = with_added(r#"{"at":1000,"do":"heal"}"#).unwrap_err();
+    assert_eq!(error, "added, at must be from 0 to 180, not 1000");
+}
+
+#[test]
 fn partition_loses_values_with_flooding_but_not_with_retries() {
     let flood = simulate("broadcast", "flood", PARTITION_SCHEDULE);
     assert_eq!(flood.verdict, "invalid");

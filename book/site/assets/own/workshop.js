@@ -1,6 +1,7 @@
 // The page on which readers write a node and run the official tests against it.
 
 import { by, element } from '../../../../maelstrom/src/report/assets/cluster/dom.js';
+import { runEdited } from '../edits.js';
 import { isSolved, load, markSolved, save } from '../progress.js';
 import { Scene } from '../scene.js';
 import { programOf } from './download.js';
@@ -10,14 +11,16 @@ import { smallest } from './smaller.js';
 import { problemsOf } from './syntax.js';
 
 /** @typedef {import('../clusters.js').Answer} Answer */
+/** @typedef {import('../edits.js').EditedAnswer} EditedAnswer */
 /** @typedef {import('../clusters.js').Question} Question */
 /** @typedef {import('./grade.js').Test} Test */
 /** @typedef {import('./results.js').Result} Result */
 /** @typedef {{ challenge: string, tests: Test[], start: string }} About */
 
 /**
- * Runs the reader's code, or the lesson's solution if the question is not `own`. Throws if the job was cancelled.
- * @typedef {(question: Question) => Promise<Answer>} Ask
+ * Runs the reader's code, or the lesson's solution if the question is not `own`, with the reader's commands. Throws if
+ * the job was cancelled.
+ * @typedef {(question: Question) => Promise<EditedAnswer>} Ask
  */
 
 /** The seeds that a solution must pass. A seed whose faults had no effect does not count. */
@@ -172,7 +175,7 @@ export class Workshop {
    * @returns {Promise<Result>}
    */
   async tryOut(ask, question, rewinds) {
-    const answer = await ask({ ...question, commands: this.scene.commands.lines });
+    const answer = await ask(question);
     this.show(question, answer, rewinds);
     const official = button('Run the official test', () => this.grade(SEEDS_REQUIRED));
     if (answer.verdict === 'valid') {
@@ -188,8 +191,7 @@ export class Workshop {
 
   shrink() {
     return this.perform('Looking for a smaller run that fails in the same way…', async (ask) => {
-      const question = { ...this.shown, commands: this.scene.commands.lines };
-      const found = await smallest(question, ask, (smaller) => ask({ ...smaller, own: false }));
+      const found = await smallest(this.shown, ask, (smaller) => ask({ ...smaller, own: false }));
       const result = await this.tryOut(ask, found, true);
       if (result.outcome !== 'failed') return result;
       return { ...result, headline: `The smallest failure found has ${describe(found)}.` };
@@ -206,12 +208,14 @@ export class Workshop {
     const source = this.editor.text;
     if (!this.checkSyntax()) return;
     this.say({ outcome: 'running', headline });
+    /** @param {Question} question */
+    const ask = async (question) => {
+      const answer = await this.clusters.ask(question, question.own ? source : undefined);
+      if (job !== this.job) throw new Cancelled();
+      return answer;
+    };
     try {
-      const result = await work(async (question) => {
-        const answer = await this.clusters.ask(question, question.own ? source : undefined);
-        if (job !== this.job) throw new Cancelled();
-        return answer;
-      });
+      const result = await work((question) => runEdited(ask, question, this.scene.commands.list));
       this.say(result);
       by('result').classList.toggle('outdated', source !== this.editor.text);
     } catch (error) {
@@ -248,7 +252,7 @@ export class Workshop {
   /**
    * Shows a run in the picture, with its log and its errors.
    * @param {Question} question
-   * @param {Answer} answer
+   * @param {EditedAnswer} answer
    * @param {boolean} rewinds
    */
   show(question, answer, rewinds) {

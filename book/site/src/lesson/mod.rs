@@ -99,8 +99,10 @@ struct Writer<'a, 't> {
     events: Vec<Event<'t>>,
     /// The text of the current paragraph or heading, without markup.
     plain_text: String,
-    /// How many times each heading ID has been used.
-    heading_id_counts: BTreeMap<String, usize>,
+    /// How many times each ID has been used.
+    id_counts: BTreeMap<String, usize>,
+    /// Whether the current table defines terms, which its first heading says.
+    is_glossary: bool,
     /// The info string (the text after the opening fence) and the content of the current code block.
     current_code_block: Option<(String, String)>,
 }
@@ -123,7 +125,8 @@ impl<'a, 't> Writer<'a, 't> {
             linked_source: None,
             events: Vec::new(),
             plain_text: String::new(),
-            heading_id_counts: BTreeMap::new(),
+            id_counts: BTreeMap::new(),
+            is_glossary: false,
             current_code_block: None,
         };
         for event in Parser::new_ext(text, options) {
@@ -162,7 +165,7 @@ impl<'a, 't> Writer<'a, 't> {
                 let block = self.render_code_block(&info, &code);
                 self.push_raw_html(block);
             }
-            Event::Start(Tag::Heading { .. } | Tag::Paragraph | Tag::Item) => {
+            Event::Start(Tag::Heading { .. } | Tag::Paragraph | Tag::Item | Tag::TableCell) => {
                 self.plain_text.clear();
                 self.events.push(event);
             }
@@ -177,6 +180,7 @@ impl<'a, 't> Writer<'a, 't> {
                 self.push_raw_html("<div class=\"scroll\">".to_owned());
                 self.events.push(event);
             }
+            Event::End(TagEnd::TableCell) => self.end_cell(),
             Event::End(TagEnd::Table) => {
                 self.events.push(event);
                 self.push_raw_html("</div>".to_owned());
@@ -250,17 +254,41 @@ impl<'a, 't> Writer<'a, 't> {
         ));
     }
 
-    /// Ends a heading and sets its ID. The ID matches the one that GitHub generates, so that the same links work on
-    /// GitHub and on the site.
-    fn end_heading(&mut self, level: HeadingLevel) {
+    /// Returns an unused ID for the current text.
+    fn new_id(&mut self) -> String {
         let slug = slug(&self.plain_text);
-        let count = self.heading_id_counts.entry(slug.clone()).or_default();
-        let slug = if *count == 0 {
+        let count = self.id_counts.entry(slug.clone()).or_default();
+        let id = if *count == 0 {
             slug
         } else {
             format!("{slug}-{count}")
         };
         *count += 1;
+        id
+    }
+
+    /// Ends a table cell. A term in a glossary's first column gets an anchor, which links to itself.
+    fn end_cell(&mut self) {
+        let is_cell_start = |event: &Event<'_>| matches!(event, Event::Start(Tag::TableCell));
+        let start = self.events.iter().rposition(is_cell_start);
+        match start.map(|start| &self.events[start - 1]) {
+            Some(Event::Start(Tag::TableHead)) => self.is_glossary = self.plain_text == "term",
+            Some(Event::Start(Tag::TableRow)) if self.is_glossary => {
+                let id = self.new_id();
+                let anchor = html! {
+                    a.anchor id=(id) href={ "#" (id) } aria-label={ "Link to the definition of " (self.plain_text) } {}
+                };
+                self.push_raw_html(anchor.into_string());
+            }
+            _ => {}
+        }
+        self.events.push(Event::End(TagEnd::TableCell));
+    }
+
+    /// Ends a heading and sets its ID. The ID matches the one that GitHub generates, so that the same links work on
+    /// GitHub and on the site.
+    fn end_heading(&mut self, level: HeadingLevel) {
+        let slug = self.new_id();
         let is_heading_start =
             |event: &Event<'_>| matches!(event, Event::Start(Tag::Heading { .. }));
         if let Some(start) = self.events.iter().rposition(is_heading_start) {
@@ -430,6 +458,15 @@ mod tests {
         for id in ["1-flood--retry", "why", "why-1"] {
             assert!(html.contains(&format!("id=\"{id}\"")), "{html}");
         }
+    }
+
+    #[test]
+    fn only_the_terms_of_a_glossary_get_anchors() {
+        let text = "| term | meaning |\n|---|---|\n| [CAP theorem](a.md) | A limit. |\n\n\
+                    | step | term |\n|---|---|\n| flood | 3 |\n";
+        let html = render(text, &mut StubResolver).html;
+        assert!(html.contains(r##"id="cap-theorem" href="#cap-theorem""##));
+        assert_eq!(html.matches(" id=").count(), 1, "{html}");
     }
 
     #[test]

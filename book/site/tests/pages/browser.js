@@ -46,9 +46,10 @@ async function launch() {
  * @param {boolean} [options.hasMotion]  whether the cluster plays by itself, which takes much processor time
  * @param {Record<string, string>} [options.storage]  the content of the local storage, which is empty by default
  * @param {(page: Page) => Promise<unknown>} [options.before]  runs before the page loads
+ * @param {RegExp} [options.expectedError]  matches the errors that the page may log
  */
 export async function withPage(path, use, options = {}) {
-  const { width = 1400, height = 900, hasMotion = false, storage = {}, before } = options;
+  const { width = 1400, height = 900, hasMotion = false, storage = {}, before, expectedError } = options;
   const context = await (window ??= launch());
   // All pages from file:// share their storage. The new page must not fill it from an init script, because Chromium
   // sometimes loses the later writes of a page that uses its storage that early.
@@ -65,7 +66,8 @@ export async function withPage(path, use, options = {}) {
     await before?.(page);
     await page.goto(new URL(path, SITE).href);
     await use(page);
-    assert.deepEqual(errors, [], `${path} logged errors`);
+    const unexpected = errors.filter((error) => !expectedError?.test(error));
+    assert.deepEqual(unexpected, [], `${path} logged errors`);
   } finally {
     await page.close();
   }

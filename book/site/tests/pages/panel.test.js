@@ -74,7 +74,7 @@ test("every step is compared under the lesson's load, and a row runs what it sho
     await press(page, stored.getByRole('button', { name: 'push', exact: true }));
     const cells = await stored.locator('tr:has([aria-current]) td.n').allTextContents();
     assert.deepEqual(cells, Object.values(await panelOf(page)));
-    const overflow = await page.locator('#compare').evaluate((tables) => tables.scrollWidth - tables.clientWidth);
+    const overflow = await stored.evaluate(({ parentElement: frame }) => frame.scrollWidth - frame.clientWidth);
     assert.equal(overflow, 0, 'every column is in view');
   }));
 
@@ -121,7 +121,7 @@ test('a command says so if it extends the run, and the advice refers to the uned
     await page.locator('#bar').click({ position: { x: (4.9 / 5.5) * width, y: height / 2 } });
     await page.locator('#node').selectOption('n0');
     await press(page, page.locator('[data-do=kill]'));
-    assert.match(await page.locator('#verdict').innerText(), /run was extended from 5 s to 11 s/);
+    assert.match(await page.locator('#verdict').innerText(), /run was extended .* until 10\.9 s\. The load was not/);
     assert.match(await page.locator('#advice').textContent(), /“compare-and-set” without your changes/);
     await press(page, page.locator('#commands button'));
     assert.doesNotMatch(await page.locator('#verdict').innerText(), /extended/);

@@ -3,6 +3,7 @@
 // A click from outside costs several round trips and repaints, which adds up over hundreds of buttons.
 
 export { unchecked } from './actions.js';
+export { clusterFaults, clusterFaultsWhilePartitioned, coveredBoxes } from './boxes.js';
 export { tourLesson } from './lesson.js';
 export { playForFrames, untilFramesEnd } from './playback.js';
 export { smokeLesson, smokeWorkshop } from './smoke.js';

@@ -15,6 +15,7 @@ export async function tourLesson() {
   const [first] = about.steps;
   if (about.opening) checkRun(about, about.opening.run, about.opening.step);
   else if (first) checkRun(about, first.run, first.name);
+  await checkVerdictBar();
   await checkDisclosures();
 
   // Buttons that run the same scenario are pressed in a row, so that the page simulates it once.
@@ -35,6 +36,15 @@ export async function tourLesson() {
   await checkStage(settle);
   for (const variant of buttons.filter((button) => !runOf(button))) await checkRunButton(about, variant);
   for (const key of others) await checkScenario(key);
+}
+
+/** On a phone, a lesson opens with its cluster out of view, and a bar leads there. */
+async function checkVerdictBar() {
+  if (!isVisible(one('#outcome'))) return;
+  click('#outcome');
+  await frame();
+  const { top, bottom } = one('#verdict p').getBoundingClientRect();
+  check(top >= 0 && bottom <= innerHeight, 'the bar does not lead to the verdict');
 }
 
 /** Checks the controls that come with some runs, each the first time that it appears. */

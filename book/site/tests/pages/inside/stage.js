@@ -35,8 +35,7 @@ async function checkNodes() {
  * @param {Settle} settle
  */
 async function checkFaults(settle) {
-  // The index hides the list of commands, but has the marks on the timeline.
-  const remove = () => (isVisible(one('#commands')) ? click('#commands button') : pressKey('#marks button', 'Delete'));
+  const remove = () => click('#commands button');
   while (all('#commands li').length) remove();
   const node = choose('#node', 0);
   const canPartition = all('#node option').length > 1;
@@ -74,10 +73,10 @@ async function checkFaults(settle) {
   checkPicture('killed', false);
 
   click('[data-do=restart]');
-  const restartedAt = parseFloat(one('#marks button:last-child').title);
-  pressKey('#marks button:last-child', 'ArrowRight');
+  const restartedAt = parseFloat(one('#marks button:last-of-type').title);
+  pressKey('#marks button:last-of-type', 'ArrowRight');
   checkText('#commands li:last-child', `restart ${node}`);
-  const moved = parseFloat(one('#marks button:last-child').title) - restartedAt;
+  const moved = parseFloat(one('#marks button:last-of-type').title) - restartedAt;
   check(Math.abs(moved - 0.1) < 0.002, `the arrow key moved the command by ${moved} s`);
   remove();
   await settle();

@@ -8,8 +8,8 @@
 //     const picture = new Cluster(host, recording, { onNode: (name) => … });
 //     picture.show({ now: 1.5e6, pace: 0.01 });
 
-import { Children, set, svg } from './dom.js';
-import { arrange, EMPTY } from './layout.js';
+import { Children, set, svg, write } from './dom.js';
+import { arrange, EMPTY, Room } from './layout.js';
 import { Pointer } from './pointer.js';
 import { pathOf, route } from './routes.js';
 import { isCut, sides } from './sides.js';
@@ -122,7 +122,9 @@ export class Cluster {
     const isMoving = this.glide(view.isStill ?? false);
     if (isNew || isMoving || this.wasMoving) this.drawLinks(faults);
     this.wasMoving = isMoving;
-    this.spots.draw(this.places.values(), this.layout, view, faults);
+    const room = new Room(this.layout, this.places.values());
+    this.drawWalls(room);
+    this.spots.draw([...this.places.values()], this.layout, view, faults, room);
     // In a narrow diagram, message labels would cover the roles and logs inside the nodes.
     const hasRoom = this.layout.isRoomy && !(this.layout.isTall && this.recording.states.hasForms);
     this.traffic.draw(view, this.places, (name) => this.places.get(this.spotIds.get(name) ?? ''), hasRoom);
@@ -142,7 +144,6 @@ export class Cluster {
     this.layout = arrange(this.recording, faults, width, height, this.open);
     this.spotIds.clear();
     for (const spot of this.layout.spots.values()) for (const member of spot.members) this.spotIds.set(member, spot.id);
-    this.drawWalls();
     return true;
   }
 
@@ -165,12 +166,19 @@ export class Cluster {
     return isMoving;
   }
 
-  drawWalls() {
+  /** @param {Room} room */
+  drawWalls(room) {
     const { walls, isTall } = this.layout;
     walls.forEach((wall, i) => {
       set(this.walls.get(`${i}`, () => svg('line', { class: 'wall' })), { ...wall });
-      const text = this.walls.get(`text ${i}`, () => svg('text', { class: 'wall-name' }, 'partition'));
-      set(text, isTall ? { x: 46, y: wall.y1 - 6 } : { x: wall.x1, y: 24 });
+      const label = this.walls.get(`text ${i}`, () => svg('text', { class: 'wall-name' }));
+      const isPlaced = this.spots.placeText(label, 'partition', { x: 0, y: 0 }, room, (width, height) => {
+        const above = wall.y1 - 3 - height / 2;
+        if (!isTall) return [[wall.x1, above]];
+        const xs = Array.from({ length: 21 }, (_, step) => wall.x1 + width / 2 + (step / 20) * (wall.x2 - wall.x1 - width));
+        return xs.flatMap((x) => [[x, above], [x, wall.y1 + 3 + height / 2]]);
+      });
+      if (!isPlaced) write(label, '');
     });
     this.walls.sweep();
   }

@@ -24,13 +24,21 @@ import { sides } from './sides.js';
  * @typedef {object} Layout
  * @property {Map<string, Spot>} spots
  * @property {{ x1: number, y1: number, x2: number, y2: number }[]} walls  the lines between the sides of a partition
+ * @property {number} width
+ * @property {number} height
  * @property {boolean} isRing
  * @property {boolean} isRoomy  whether there is room for labels besides the nodes' names
  * @property {boolean} isTall  whether the diagram is narrow, so the sides of a partition are stacked vertically
  */
 
 /** @type {Layout} */
-export const EMPTY = { spots: new Map(), walls: [], isRing: true, isRoomy: true, isTall: false };
+export const EMPTY = { spots: new Map(), walls: [], width: 0, height: 0, isRing: true, isRoomy: true, isTall: false };
+
+/** The height that a row of nodes needs for their clients, and for one line of the clients' labels, in pixels. */
+const CLIENT_ROOM = 34;
+const LABEL_ROOM = 22;
+/** The smallest radius at which a node in a row still shows its name, in pixels. */
+const ROW_RADIUS_MIN = 14;
 
 /** The largest number of nodes that leaves room for labels. */
 const ROOMY_MAX = 12;
@@ -70,10 +78,10 @@ export function arrange(recording, faults, width, height, open) {
     && ringRadius(nodes.length, width, height, RADIUS) >= RING_RADIUS_MIN);
   const hasLinks = [...recording.links.values()].some(({ a, b }) => !services.includes(a) && !services.includes(b));
   // Services go in the center of the ring if the nodes talk only to them, and in a margin otherwise.
-  const margin = services.length && (hasLinks || !isRing) ? (isTall ? 58 : 130) : 0;
+  const margin = services.length && (hasLinks || !isRing || groups.length > 1) ? (isTall ? 58 : 130) : 0;
   const [w, h] = isTall ? [width, height - margin] : [width - margin, height];
   /** @type {Layout} */
-  const layout = { spots: new Map(), walls: [], isRing, isRoomy, isTall };
+  const layout = { spots: new Map(), walls: [], width, height, isRing, isRoomy, isTall };
   const weights = groups.map((group) => Math.sqrt(group.length) + 0.9);
   const all = weights.reduce((sum, weight) => sum + weight, 0);
   let from = 0;
@@ -181,10 +189,14 @@ function ring(layout, group, { x, y, w, h }, centre, most) {
   const ry = Math.max(0, h / 2 - r - 24 - word.y);
   const rx = Math.min(Math.max(0, w / 2 - r - word.x), layout.isRoomy ? ry * 2 + 60 : Infinity);
   const [cx, cy] = [x + w / 2, y + h / 2];
-  if (ry < r * 1.3 && outside.length > 1) {
-    // The area is too flat for a ring, so put the nodes in a row.
+  if (ry < r * 1.3) {
+    // The area is too flat for a ring, so put the nodes in a row. Their clients are on the side of the nearer edge.
     const step = w / outside.length;
-    outside.forEach((unit, i) => place(layout, unit, x + (i + 0.5) * step, cy, Math.min(r, step / 2.7), [0, -1]));
+    const room = layout.isRoomy ? CLIENT_ROOM : 0;
+    const radius = Math.min(r, step / 2.7, Math.max(ROW_RADIUS_MIN, (h - room) / 2 - 6));
+    const side = y > 0 && cy > layout.height / 3 ? 1 : -1;
+    const shift = (room + (room && h >= 2 * radius + room + LABEL_ROOM + 8 ? LABEL_ROOM : 0)) / 2;
+    outside.forEach((unit, i) => place(layout, unit, x + (i + 0.5) * step, cy - side * shift, radius, [0, side]));
     return;
   }
   const turns = evenTurns(outside.length, rx, ry);
@@ -255,15 +267,54 @@ function placeClients(layout, recording) {
     if (home) clients.set(home, [...(clients.get(home) ?? []), name]);
   }
   const nodes = [...layout.spots.values()].filter(({ kind }) => kind === 'node' || kind === 'bundle');
-  const middle = nodes.reduce((sum, spot) => sum + spot.y / nodes.length, 0);
   for (const spot of nodes) {
     const members = spot.members.flatMap((node) => clients.get(node) ?? []);
     if (!members.length) continue;
-    const above = spot.y < middle + 1;
+    const above = (spot.out?.[1] ?? -1) < 0.05;
     const far = spot.r + (layout.isRoomy ? 26 : 9);
     const [dx, dy] = layout.isRoomy || !spot.out ? [0, above ? -1 : 1] : spot.out;
     const [x, y] = [spot.x + dx * far, spot.y + dy * far];
     const id = `clients of ${spot.id}`;
     layout.spots.set(id, { id, kind: 'clients', members, x, y, r: layout.isRoomy ? 8 : 4, side: above ? -1 : 1 });
+  }
+}
+
+/** @typedef {{ left: number, top: number, right: number, bottom: number }} Box */
+
+/** The space that a diagram has for labels. Each label takes a place that nothing else has. */
+export class Room {
+  /**
+   * @param {Layout} layout
+   * @param {Iterable<Spot>} spots  at their current positions
+   */
+  constructor({ width, height, walls }, spots) {
+    this.width = width;
+    this.height = height;
+    /** @type {Box[]} */
+    this.taken = walls.map(({ x1, y1, x2, y2 }) => ({ left: x1 - 2, top: y1 - 2, right: x2 + 2, bottom: y2 + 2 }));
+    for (const { kind, x, y, r } of spots) {
+      const [dx, dy] = kind === 'service' ? [50, 25] : [r, r];
+      this.taken.push({ left: x - dx, top: y - dy, right: x + dx, bottom: y + dy });
+    }
+  }
+
+  /**
+   * Takes the first free place for a label, and returns its center. A place beyond a side of the diagram moves inside.
+   * @param {number[][]} centers  the places, as x and y
+   * @param {number} width  of the label
+   * @param {number} height
+   */
+  take(centers, width, height) {
+    for (const [wanted, y] of centers) {
+      const x = Math.min(Math.max(wanted, width / 2 + 3), this.width - width / 2 - 3);
+      const box = { left: x - width / 2, top: y - height / 2, right: x + width / 2, bottom: y + height / 2 };
+      const isInside = box.left >= 0 && box.top >= 0 && box.bottom <= this.height;
+      const covers = (/** @type {Box} */ other) =>
+        box.left - 2 < other.right && other.left < box.right + 2 && box.top < other.bottom && other.top < box.bottom;
+      if (!isInside || this.taken.some(covers)) continue;
+      this.taken.push(box);
+      return { x, y };
+    }
+    return undefined;
   }
 }

@@ -6,6 +6,7 @@ import { EMPTY } from './layout.js';
 
 /** @typedef {import('./recording.js').Fault} Fault */
 /** @typedef {import('./layout.js').Layout} Layout */
+/** @typedef {import('./layout.js').Room} Room */
 /** @typedef {import('./layout.js').Spot} Spot */
 /** @typedef {import('./cluster.js').View} View */
 /** @typedef {import('./recording.js').Recording} Recording */
@@ -13,6 +14,8 @@ import { EMPTY } from './layout.js';
 
 /** The maximum number of log entries that are drawn inside a node, as squares. */
 const SQUARES = 6;
+/** Where a client's label does not fit, it is tried again with this many characters. */
+const NOTE_LENGTH_MIN = 10;
 
 export class Spots {
   /**
@@ -23,21 +26,24 @@ export class Spots {
     this.recording = recording;
     this.drawn = new Children(layer);
     this.layout = EMPTY;
+    /** The contexts that measure labels, by their class. @type {Map<string, CanvasRenderingContext2D>} */
+    this.rulers = new Map();
   }
 
   /**
-   * @param {Iterable<Spot>} places
+   * @param {Spot[]} places
    * @param {Layout} layout
    * @param {View} view
    * @param {Fault[]} faults
+   * @param {Room} room
    */
-  draw(places, layout, view, faults) {
+  draw(places, layout, view, faults, room) {
     this.layout = layout;
     for (const spot of places) {
-      if (spot.kind === 'clients') this.drawClients(spot, view);
-      else if (spot.kind === 'service') this.drawService(spot, view);
-      else this.drawNode(spot, view, faults);
+      if (spot.kind === 'service') this.drawService(spot, view);
+      else if (spot.kind !== 'clients') this.drawNode(spot, view, faults);
     }
+    this.drawClients(places.filter(({ kind }) => kind === 'clients'), view, room);
     this.drawn.sweep();
   }
 
@@ -105,25 +111,68 @@ export class Spots {
   }
 
   /**
-   * @param {Spot} spot
+   * Draws the clients, with as many of their labels as there is room for. The most important labels choose first.
+   * @param {Spot[]} spots
    * @param {View} view
+   * @param {Room} room
    */
-  drawClients(spot, view) {
-    const drawn = this.drawn.get(spot.id, () => svg('g', {}, svg('circle', { class: 'client' }), svg('text'), svg('text')));
-    const notes = spot.members.map((name) => view.notes?.get(name)).filter((note) => note !== undefined);
-    notes.sort((a, b) => Number(b.tone === 'wrong') - Number(a.tone === 'wrong'));
-    const { isRoomy } = this.layout;
-    const shown = notes.filter((note) => isRoomy || note.tone === 'wrong').slice(0, 2);
-    set(drawn, { class: `spot clients${shown.length ? ' busy' : ''}`, transform: `translate(${spot.x.toFixed(1)} ${spot.y.toFixed(1)})` });
-    set(drawn.children[0], { r: spot.r });
-    const side = spot.side ?? 1;
-    const idle = isRoomy && spot.members.length === 1 ? spot.members[0] : '';
-    [0, 1].forEach((line) => {
-      const [text, note] = [drawn.children[line + 1], shown[line]];
-      set(text, { class: note ? `note ${note.tone}` : 'note', y: side < 0 ? -15 - 18 * line : 25 + 18 * line });
-      write(text, note ? shortened(note.text, this.layout.isTall ? 16 : 26) : line ? '' : idle);
+  drawClients(spots, view, room) {
+    const { isRoomy, isTall } = this.layout;
+    const labels = spots.flatMap((spot) => {
+      const drawn = this.drawn.get(spot.id, () => svg('g', {}, svg('circle', { class: 'client' }), svg('text'), svg('text')));
+      const notes = spot.members.map((name) => view.notes?.get(name)).filter((note) => note !== undefined);
+      notes.sort((a, b) => Number(b.tone === 'wrong') - Number(a.tone === 'wrong'));
+      const shown = notes.filter((note) => isRoomy || note.tone === 'wrong').slice(0, 2);
+      set(drawn, { class: `spot clients${shown.length ? ' busy' : ''}`, transform: `translate(${spot.x.toFixed(1)} ${spot.y.toFixed(1)})` });
+      set(drawn.children[0], { r: spot.r });
+      const idle = isRoomy && spot.members.length === 1 ? spot.members[0] : '';
+      return [0, 1].map((line) => {
+        const { text = line ? '' : idle, tone = '' } = shown[line] ?? {};
+        return { spot, label: drawn.children[line + 1], text, tone, rank: tone === 'wrong' ? 0 : tone ? 1 + line : 3 };
+      });
     });
+    for (const { spot, label, text, tone } of labels.sort((a, b) => a.rank - b.rank)) {
+      set(label, { class: `note ${tone}`.trim() });
+      const { x, y, r, side = 1 } = spot;
+      const lengths = text ? [isTall ? 16 : 26, NOTE_LENGTH_MIN] : [];
+      const isPlaced = lengths.some((length) => this.placeText(label, shortened(text, length), spot, room, (width, height) => [
+        [x, y + side * (r + 1 + height / 2)], [x, y + side * (r + 1.5 + 1.5 * height)], [x + r + 4 + width / 2, y], [x - r - 4 - width / 2, y],
+      ]));
+      if (!isPlaced) write(label, '');
+    }
   }
+
+  /**
+   * Writes a text at the first of some places that is free. Returns whether one was.
+   * @param {Element} label  an SVG text
+   * @param {string} text
+   * @param {{ x: number, y: number }} origin  of the label's coordinates
+   * @param {Room} room
+   * @param {(width: number, height: number) => number[][]} centers  returns the places for a text of that size
+   */
+  placeText(label, text, origin, room, centers) {
+    const kind = label.getAttribute('class') ?? '';
+    // Asking the label itself for its size would make the browser lay out the page in every frame.
+    const context = this.rulers.get(kind) ?? rulerFor(label);
+    this.rulers.set(kind, context);
+    const { width, fontBoundingBoxAscent: ascent, fontBoundingBoxDescent: descent } = context.measureText(text.replace(/\d/g, '0'));
+    const place = room.take(centers(width, ascent + descent), width, ascent + descent);
+    if (!place) return false;
+    set(label, { x: (place.x - origin.x).toFixed(1), y: (place.y - origin.y + (ascent - descent) / 2).toFixed(1) });
+    write(label, text);
+    return true;
+  }
+}
+
+/**
+ * Returns a context that measures texts in the font of a label.
+ * @param {Element} label
+ */
+function rulerFor(label) {
+  const { fontWeight, fontSize, fontFamily } = getComputedStyle(label);
+  const context = /** @type {CanvasRenderingContext2D} */ (document.createElement('canvas').getContext('2d'));
+  context.font = `${fontWeight} ${fontSize} ${fontFamily}`;
+  return context;
 }
 
 /**

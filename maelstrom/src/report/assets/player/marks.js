@@ -10,7 +10,8 @@ import { element } from '../cluster/dom.js';
 const STEP = 0.1;
 /** The height of a row of markers, in rem. */
 const ROW = 1.7;
-const ROWS_MAX = 4;
+/** The least distance between two markers in a row, in pixels. */
+const GAP = 2;
 
 export class Marks {
   /**
@@ -30,15 +31,25 @@ export class Marks {
     this.marks = new Map();
     /** The command that is being dragged. @type {Command | null} */
     this.dragged = null;
+    /** The width for which the markers were placed, in pixels. */
+    this.width = 0;
+    // Placing changes the height, which an observer must not do in its own callback.
+    new ResizeObserver(() => host.clientWidth !== this.width && requestAnimationFrame(() => this.place())).observe(host);
   }
 
-  /** @param {Command[]} commands */
-  draw(commands) {
+  /**
+   * @param {Command[]} commands
+   * @param {Command[]} [automatic]  what the simulator did without a command; these markers cannot be moved
+   */
+  draw(commands, automatic = []) {
     this.commands = commands;
     const focused = [...this.host.children].indexOf(/** @type {Element} */ (document.activeElement));
     // Don't replace the elements during a drag, because the dragged one has captured the pointer.
     if (this.dragged) return this.place();
     this.marks = new Map(commands.map((command) => [this.mark(command), command]));
+    for (const command of automatic) {
+      this.marks.set(element('span', { className: 'command automatic', textContent: `${nameOf(command)} (automatic)` }), command);
+    }
     this.host.replaceChildren(...this.marks.keys());
     this.place();
     /** @type {HTMLElement | undefined} */ (this.host.children[focused])?.focus();
@@ -48,17 +59,19 @@ export class Marks {
   place() {
     /** The right edge of the last marker in each row, in pixels. @type {number[]} */
     const ends = [];
-    const width = this.host.clientWidth;
-    for (const [mark, command] of this.marks) {
+    const width = (this.width = this.host.clientWidth);
+    for (const [mark, command] of [...this.marks].sort(([, a], [, b]) => a.at - b.at)) {
       const place = this.span.place(command.at * 1e6);
       mark.hidden = place < 0 || place > 1;
-      mark.title = `${command.at.toFixed(3)} s: ${nameOf(command)}. Drag to another moment, Delete removes it`;
+      const help = mark instanceof HTMLButtonElement ? '. Drag to another moment, Delete removes it' : '';
+      mark.title = `${command.at.toFixed(3)} s: ${mark.textContent}${help}`;
       if (mark.hidden) continue;
-      const isBefore = place * width + mark.offsetWidth > width;
+      mark.style.maxWidth = `${Math.max(place, 1 - place) * width}px`;
+      const isBefore = place > 0.5 && place * width + mark.offsetWidth > width;
       mark.classList.toggle('before', isBefore);
       const left = place * width - (isBefore ? mark.offsetWidth : 0);
-      const free = ends.findIndex((end) => end <= left);
-      const row = free >= 0 ? free : ends.length < ROWS_MAX ? ends.length : ends.indexOf(Math.min(...ends));
+      const free = ends.findIndex((end) => end + GAP <= left);
+      const row = free >= 0 ? free : ends.length;
       ends[row] = left + mark.offsetWidth;
       mark.style.left = `${(100 * place).toFixed(3)}%`;
       mark.style.top = `${row * ROW}rem`;

@@ -55,9 +55,10 @@ export class TimeBar {
     const body = { top: OVERVIEW + 4, bottom: height - AXIS };
     const whole = (/** @type {number} */ time) => ((time - first) / (last - first)) * width;
     const inView = (/** @type {number} */ time) => this.span.place(time) * width;
-    this.drawFaults(inView, body.top, body.bottom, true);
+    this.drawFaults(inView, body.top, body.bottom);
     this.drawCounts(inView, body.top, body.bottom);
-    this.drawFaults(whole, 0, OVERVIEW, false);
+    this.nameFaults(inView, body.top);
+    this.drawFaults(whole, 0, OVERVIEW);
     this.drawCounts(whole, 0, OVERVIEW);
     if (!this.span.isWhole) {
       const [left, right] = [whole(this.span.from), whole(this.span.to)];
@@ -77,24 +78,44 @@ export class TimeBar {
    * @param {(time: number) => number} x
    * @param {number} top
    * @param {number} bottom
-   * @param {boolean} isNamed
    */
-  drawFaults(x, top, bottom, isNamed) {
-    const { context: c, width, colours, font } = this.surface;
+  drawFaults(x, top, bottom) {
+    const { context: c, colours } = this.surface;
+    c.fillStyle = colours.fault;
+    for (const { left, right } of this.faultsInView(x)) c.fillRect(left, top, Math.max(2, right - left), bottom - top);
+  }
+
+  /**
+   * Returns the faults that the bar shows, with their edges in pixels, from left to right.
+   * @param {(time: number) => number} x
+   */
+  faultsInView(x) {
+    const { width } = this.surface;
+    return this.recording.faults
+      .map((fault) => ({ fault, left: Math.max(0, x(fault.from)), right: Math.min(width, x(Math.min(fault.to, this.span.bounds[1]))) }))
+      .filter(({ left, right }) => right >= 0 && left <= width)
+      .sort((a, b) => a.left - b.left);
+  }
+
+  /**
+   * Writes the names of the faults that have room, on top of all faults and of the histogram.
+   * @param {(time: number) => number} x
+   * @param {number} top
+   */
+  nameFaults(x, top) {
+    const { context: c, colours, font } = this.surface;
     c.font = `12px ${font}`;
     c.textBaseline = 'top';
     let free = 0;
-    for (const fault of this.recording.faults) {
-      const [left, right] = [Math.max(0, x(fault.from)), Math.min(width, x(Math.min(fault.to, this.span.bounds[1])))];
-      if (right < 0 || left > width) continue;
-      c.fillStyle = colours.fault;
-      c.fillRect(left, top, Math.max(2, right - left), bottom - top);
+    for (const { fault, left, right } of this.faultsInView(x)) {
       const name = fault.place ? `${fault.name}: ${fault.place}` : fault.name;
       const text = c.measureText(name).width + 8 < right - left ? name : fault.name;
       const wide = c.measureText(text).width + 8;
-      if (!isNamed || wide > right - left || left < free) continue;
+      if (wide > right - left || left < free) continue;
+      c.fillStyle = colours.fault;
+      c.fillRect(left, top, wide, 15);
       c.fillStyle = colours['fault-ink'];
-      c.fillText(text, left + 4, top + 3);
+      c.fillText(text, left + 4, top + 2);
       free = left + wide;
     }
   }

@@ -1,0 +1,177 @@
+// Checks in every scenario of every lesson that a command changes only what follows it.
+//
+// The runs go through the page's `runEdited` and the site's module, but without a browser, which would only add time.
+// Heavy loads are made lighter, because they would take minutes. With BOOK_FULL_LOAD=1, they are not.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { gunzipSync } from 'node:zlib';
+
+import { recordingOf } from '../../../../maelstrom/src/report/assets/player/load.js';
+import { parseCommands, runEdited } from '../../assets/edits.js';
+import { run, start } from '../../assets/program.js';
+import { SITE, lessons } from './site.js';
+
+/** @typedef {import('../../assets/clusters.js').Question} Question */
+/** @typedef {import('../../assets/commands.js').Command} Command */
+/** @typedef {import('../../assets/edits.js').EditedAnswer} Answer */
+
+/** The time between the end of the faults and the final reads. */
+const RECOVERY_SECONDS = 10;
+
+/** @type {Promise<(line: string) => string> | undefined} */
+let simulator;
+
+async function startSimulator() {
+  const unpacker = await WebAssembly.compile(gunzipSync(readFileSync(new URL('unpack.wasm.gz', SITE))));
+  return start(await WebAssembly.compile(await run(unpacker, readFileSync(new URL('clusters.wasm.lzma', SITE)))));
+}
+
+/** @param {unknown} question */
+async function ask(question) {
+  const answer = JSON.parse((await (simulator ??= startSimulator()))(JSON.stringify(question)));
+  assert.equal(answer.error, undefined);
+  return answer;
+}
+
+/**
+ * Returns the requests of a lesson's scenarios by name, each with its own step.
+ * @param {string} challenge
+ * @returns {[string, Question][]}
+ */
+function scenariosOf(challenge) {
+  const html = readFileSync(new URL(`challenges/${challenge}/index.html`, SITE), 'utf8');
+  const { runs } = JSON.parse(/<script id="about"[^>]*>(.*?)<\/script>/s.exec(html)[1]);
+  return Object.entries(runs).map(([name, { claim, request }]) => [name, { ...request, challenge, step: claim.step }]);
+}
+
+/**
+ * Returns a scenario with the same step, commands and faults, but with few generated operations.
+ * @param {Question} scenario
+ */
+function lighter(scenario) {
+  const { rate, nodes, seconds, commands, faults } = scenario;
+  // Commands and faults need their nodes and their time.
+  const size = commands || faults.length ? {} : { nodes: Math.min(nodes, 5), seconds: Math.min(seconds ?? 3, 3) };
+  return { ...scenario, ...size, rate: rate && Math.min(rate, 5) };
+}
+
+/**
+ * Returns everything that a run has recorded before a time, one line for each event.
+ * @param {Answer} answer
+ * @param {number} at  in seconds
+ */
+function past({ run: data, bodies }, at) {
+  const time = Math.round(at * 1e6);
+  const { messages, operations, faults } = recordingOf(data);
+  return [
+    ...operations.flatMap(({ invoked, completed, client, f, value, outcome }) => {
+      // The value of an operation includes its result.
+      const end = completed < time ? `${outcome} ${value} at ${completed}` : '';
+      return invoked < time ? `${invoked} ${client} ${f} ${end}` : [];
+    }),
+    ...messages.flatMap(({ sent, ended, from, to, fate }, i) =>
+      // How much of a long body is kept depends on the number of messages.
+      sent < time ? `${sent} ${from} ${to} ${bodies[i].slice(0, 60)} ${ended < time ? `${fate} at ${ended}` : ''}` : [],
+    ),
+    ...faults.flatMap(({ from, to, name, place }) =>
+      from < time ? `${from} ${name} ${place} ${to < time ? to : ''}` : [],
+    ),
+    ...(data.states ?? []).flatMap((state) => (state[0] < time ? JSON.stringify(state) : [])),
+  ];
+}
+
+/**
+ * @param {Answer} before
+ * @param {Answer} after
+ * @param {number} at  the time of the change, in seconds
+ * @param {string} change
+ */
+function assertSamePast(before, after, at, change) {
+  const [expected, actual] = [past(before, at), past(after, at)];
+  const index = [...expected, undefined].findIndex((line, i) => line !== actual[i]);
+  assert.equal(actual[index], expected[index], `${change} at ${at} s changes the past`);
+}
+
+/**
+ * Requires that only the reader's requests follow the load until the final reads, which wait for 10 s of quiet.
+ * @param {Answer} answer
+ * @param {Command[]} added
+ */
+function assertLoadEnds({ run: data, setting, edit }, added) {
+  const times = recordingOf(data).operations.map(({ invoked }) => invoked / 1e6);
+  const quietFrom = Math.max(edit.until, times.findLast((at) => at <= setting.seconds) ?? 0);
+  const later = times.filter((at) => at > setting.seconds && at < quietFrom + RECOVERY_SECONDS - 0.001);
+  const generated = later.filter((at) => !added.some((command) => command.do === 'request' && command.at === at));
+  assert.deepEqual(generated, [], 'the load was extended');
+}
+
+/**
+ * @param {Question} scenario
+ * @param {object} body  a request of the workload
+ */
+async function checkScenario(scenario, body) {
+  const own = parseCommands(scenario.commands);
+  const known = ask(scenario);
+  const original = await runEdited(() => known, scenario, own);
+  const { seconds, nodes: count } = original.setting;
+  const nodes = Array.from({ length: count }, (_, i) => `n${i}`);
+  const [early, late, after] = [0.75, seconds - 0.25, seconds + 1.25];
+
+  const isPaused = (node) => own.some((command) => command.do === 'pause' && command.node === node);
+  const idle = [early, late, after].map((at) => ({
+    at,
+    do: isPaused(nodes.at(-1)) ? 'restart' : 'resume',
+    node: nodes.at(-1),
+  }));
+  // The scenario's run is known, and any other needs no recording: it must not be the one that the page shows.
+  const askAgain = (question) => (isDeepStrictEqual(question, scenario) ? known : ask({ ...question, brief: true }));
+  const unchanged = await runEdited(askAgain, scenario, [...own, ...idle]);
+  assert.deepEqual([...unchanged.edit.ignored.keys()], idle);
+  assert.deepEqual({ ...unchanged, edit: unchanged.edit.repairs }, { ...original, edit: original.edit.repairs });
+
+  for (const added of [
+    [
+      {
+        at: early,
+        ...(count > 1 ? { do: 'cut', groups: [nodes.slice(0, 1), nodes.slice(1)] } : { do: 'pause', node: 'n0' }),
+      },
+    ],
+    nodes.slice(0, 2).map((node) => ({ at: late, do: 'kill', node })),
+    nodes.slice(0, 2).flatMap((node) => [
+      { at: after, do: 'request', node, body },
+      { at: after, do: 'pause', node },
+    ]),
+  ]) {
+    const [{ at, do: what }] = added;
+    const edited = await runEdited(ask, scenario, [...own, ...added]);
+    assertSamePast(original, edited, at, what);
+    assertLoadEnds(edited, added);
+    const wasCut = at === early && own.some((command) => command.do === 'cut' && command.at <= at);
+    assert.ok(
+      edited.edit.isEffective || wasCut,
+      `${what} at ${at} s has no effect: ${[...edited.edit.ignored.values()]}`,
+    );
+  }
+
+  if (own.length === 0) return;
+  const last = own.toSorted((a, b) => a.at - b.at).at(-1);
+  const shortened = await runEdited(
+    ask,
+    scenario,
+    own.filter((command) => command !== last),
+  );
+  assertSamePast(original, shortened, last.at, `removing ${last.do}`);
+  assertLoadEnds(shortened, []);
+}
+
+for (const challenge of lessons()) {
+  test(`in every scenario of ${challenge}, a command changes only what follows it`, async (context) => {
+    const { requests } = (await ask('catalog')).find(({ name }) => name === challenge);
+    for (const [name, scenario] of scenariosOf(challenge)) {
+      await context.test(name, () => checkScenario(process.env.BOOK_FULL_LOAD ? scenario : lighter(scenario), requests[0].request));
+    }
+  });
+}
