@@ -48,7 +48,7 @@ pub(super) struct LiveFaults {
     faults: Faults,
     /// The latest crash of each node, by the node's name. The history records a crash as a kill, unless it aborts the run.
     pub crashes: BTreeMap<String, Crash>,
-    /// The result of `to_json`, until the faults change. Computing it takes longer with every fault of the run.
+    /// The result of `json`, until the faults change. Computing it takes longer with every fault of the run.
     json: Option<Json>,
 }
 
@@ -85,7 +85,7 @@ impl LiveFaults {
 
     /// Returns the active and the recent faults as a JSON array. Times are in microseconds since the start of the
     /// history. A fault's end time (`to`) is `null` while the fault is active.
-    pub(super) fn to_json(&mut self) -> &Json {
+    pub(super) fn json(&mut self) -> &Json {
         self.json
             .get_or_insert_with(|| intervals_to_json(&self.faults))
     }
@@ -149,7 +149,7 @@ mod tests {
         }
         let statuses = ["n0", "n1", "n2"].map(|node| faults.status(node));
         assert_eq!(json!(statuses), json!(["running", "running", "paused"]));
-        let faults_json = faults.to_json();
+        let faults_json = faults.json();
         assert_eq!(
             [&faults_json[0]["to"], &faults_json[1]["to"]],
             [&json!(30_000), &Json::Null]

@@ -317,7 +317,7 @@ impl State {
             "traffic": self.request_rate,
             "nodes": nodes,
             "figures": self.metrics.snapshot(now),
-            "faults": self.faults.to_json(),
+            "faults": self.faults.json(),
             "exchanges": self.exchanges.to_json(),
             "table": self.tracker.table(now),
             "verdict": self.verdict,

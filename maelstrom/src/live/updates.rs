@@ -13,6 +13,7 @@ use crate::steering::ScheduledCommand;
 use crate::workload::AnyWorkload;
 use eddy_harness::cluster::trace::NodeState;
 use eddy_harness::run::observer::{Event, Observer};
+use eddy_harness::tools::terminal::print;
 
 /// The minimum interval between flushes of the message log to its file.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
@@ -41,6 +42,7 @@ pub(crate) struct Reporter {
     updates: Arc<Mutex<Updates>>,
     /// These bypass the queue, because they must be current when the run reads its next command.
     used_values: Arc<Mutex<UsedValues>>,
+    greeting: Arc<Mutex<Option<String>>>,
 }
 
 impl Reporter {
@@ -48,7 +50,18 @@ impl Reporter {
         Reporter {
             updates: Arc::default(),
             used_values: Arc::new(Mutex::new(UsedValues::new(workload))),
+            greeting: Arc::default(),
         }
+    }
+
+    /// Prints `greeting` once a node's process has started, so that it never precedes the error for a program that
+    /// cannot run.
+    pub(crate) fn print_once_started(&self, greeting: String) {
+        *self.greeting() = Some(greeting);
+    }
+
+    fn greeting(&self) -> MutexGuard<'_, Option<String>> {
+        self.greeting.lock().expect("taking a text does not panic")
     }
 
     fn updates(&self) -> MutexGuard<'_, Updates> {
@@ -88,6 +101,11 @@ pub(super) fn now() -> Instant {
 
 impl Observer for Reporter {
     fn observe(&mut self, event: Event<'_>) {
+        if let Event::Delivered(_) | Event::Progress { .. } = event
+            && let Some(greeting) = self.greeting().take()
+        {
+            print(&greeting);
+        }
         match event {
             Event::Entry(operation) => {
                 self.used_values().record(operation);

@@ -38,8 +38,6 @@ pub(crate) struct LiveSession<'a> {
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
     pub commands: LiveSteering,
-    /// Is called once the program has been found and the run is certain to begin.
-    pub on_start: &'a dyn Fn(),
     /// This is `Some` if the run resumes an earlier run partway through. The tuple holds the events that were recorded
     /// before the resume point, and the shell command for resuming at that point.
     pub prefix: Option<(RecordedPrefix, String)>,
@@ -224,7 +222,6 @@ impl StartedRun<'_> {
             session
                 .live
                 .attach_run(self.directory.path(), move || waker.wake());
-            (session.on_start)();
             plan.storms = StormPolicy::Warn;
             plan.prefix = session.prefix.map(|(prefix, _)| prefix);
             plan.steering = Some(Box::new(session.commands));

@@ -117,10 +117,10 @@ fn run_in_real_time(
         spec.settings.nodes[0],
         example_request(spec)
     );
+    live.reporter.print_once_started(greeting);
     let session = LiveSession {
         live: &live,
         commands,
-        on_start: &|| print(&greeting),
         prefix,
     };
     let finished_run = run_and_check(

@@ -192,7 +192,7 @@ fn crashed_node_is_shown_with_its_last_words() {
         "-w echo --bin ./crashing --node-count 1 --init-timeout 600",
     );
     load(&mut page, &cluster);
-    expect_text(&mut page, "#judged", "The checkers run");
+    expect_text(&mut page, "#clocks", "Time is");
     std::fs::write(eddy.path("fail"), "\n").unwrap();
     expect_text(&mut page, "#verdict", "n0 crashed");
     expect_text(&mut page, "#why", "failed in init");

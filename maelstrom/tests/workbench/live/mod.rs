@@ -149,15 +149,19 @@ fn idle_cluster_keeps_running_and_warns_about_an_unchecked_request() {
 }
 
 #[test]
-fn missing_program_is_reported_without_an_address() {
-    let output = Eddy::new().command("live -w echo --bin ./missing").output();
-    let output = output.expect("eddy can be run");
-    let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
-    assert!(!output.status.success());
-    assert!(
-        text.contains("missing") && !text.contains("http://"),
-        "{text}"
-    );
+fn program_that_cannot_run_is_reported_without_an_address() {
+    let eddy = Eddy::new();
+    write_executable(&eddy.path("script"), "#!/missing/interpreter\n");
+    for program in ["./missing", "./script"] {
+        let mut command = eddy.command(&format!("live -w echo --bin {program}"));
+        let output = command.output().expect("eddy can be run");
+        let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
+        assert!(!output.status.success());
+        assert!(
+            text.contains("missing") && !text.contains("http://"),
+            "{text}"
+        );
+    }
 }
 
 /// A browser opens at most six connections per server. If each tab kept a connection open, the ninth tab in this test

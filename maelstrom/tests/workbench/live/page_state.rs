@@ -27,7 +27,7 @@ pub(super) fn expect_status(page: &mut Browser, badge: &str, is_lost: bool) {
 /// Opens the page of a broadcast cluster, and the page's request form.
 pub(super) fn open_broadcast(eddy: &Eddy, is_simulated: bool) -> Option<(Cluster, Browser)> {
     let mode = if is_simulated { " --simulate" } else { "" };
-    let options = format!("--node-count 1 --rate 5{mode}");
+    let options = format!("--node-count 1 --rate 5 --seed 1{mode}");
     let (cluster, mut page) = start_with_browser(eddy, "broadcast", &options)?;
     page.navigate(&format!("{}/", cluster.base_url));
     if is_simulated {

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use super::cluster::retry_until_ok;
 use super::cluster_state::{give, load};
 use super::page_state::{open_broadcast, send};
 use super::{Browser, Cluster, misbehaving_node_path, write_executable};
@@ -74,10 +75,12 @@ fn form_refuses_a_value_of_the_generated_load() {
             return;
         };
         if !is_simulated {
-            page.wait_until(
-                "the load has sent its first value",
-                "document.querySelector('#log').innerText.includes('broadcast 0')",
-            );
+            retry_until_ok("the load has sent its first value", || {
+                let (_, reply) = cluster.post("nodes", &json!({ "type": "read" }));
+                (reply["messages"][0] == 0)
+                    .then_some(())
+                    .ok_or(reply.to_string())
+            });
             let other = json!({ "type": "broadcast", "message": 4242 });
             assert_eq!(cluster.post("nodes", &other).0, 200);
             send(&mut page, "message", "4242", "already uses the value 4242");
