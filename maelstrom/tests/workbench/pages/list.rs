@@ -76,3 +76,34 @@ fn list_and_run_say_whether_a_test_is_solved() {
         ["solved", "not solved", "valid"]
     );
 }
+
+#[test]
+#[ignore = "needs a browser"]
+fn run_that_maelstrom_stored_is_listed_and_explained() {
+    let Some(mut browser) = Browser::open() else {
+        return;
+    };
+    let eddy = Eddy::new();
+    let run = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/stored/maelstrom/broadcast-no-retry"
+    );
+    let script = format!(
+        r#"mkdir store/broadcast && cp -R '{run}' store/broadcast/1 && exec "$0" serve --port 0"#
+    );
+    let server = Server::start(&eddy, &script);
+    browser.leave_page(|browser| browser.navigate(&format!("http://{}/", server.address)));
+    browser.wait_until_ready();
+    assert_eq!(
+        texts(&mut browser, "#count, .verdict"),
+        ["1 run", "invalid"]
+    );
+    browser.leave_page(|browser| {
+        browser.evaluate("document.querySelector('#runs a').click()");
+    });
+    assert_readable(
+        &mut browser,
+        "document.body.innerText.includes('never got the value')",
+    );
+    assert_eq!(texts(&mut browser, ".verdict"), ["invalid"]);
+}
