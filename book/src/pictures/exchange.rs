@@ -118,6 +118,7 @@ impl Exchange {
         if labels.is_empty() {
             return Err(format!("{}: no message has a text", self.file));
         }
+        move_apart(&mut labels);
         for (class, position, text) in labels {
             drawing.canvas.svg.text(class, position, &text);
         }
@@ -152,6 +153,40 @@ fn states(run: &Run, name: &str) -> Vec<(i64, Json)> {
 
 /// A label's CSS class, position and text.
 type Label = (&'static str, (f64, f64), String);
+
+/// Moves each label that covers an earlier one, to the right or vertically, whichever is the shorter way.
+fn move_apart(labels: &mut [Label]) {
+    // The size of a label in DejaVu Sans, the widest of the usual system fonts.
+    const CHARACTER_WIDTH: f64 = 9.8;
+    const LINE_HEIGHT: f64 = 20.0;
+    let extent = |(class, (x, _), text): &Label| {
+        let width = CHARACTER_WIDTH * text.chars().count() as f64;
+        let left = if class.contains("middle") {
+            x - width / 2.0
+        } else {
+            *x
+        };
+        left..left + width
+    };
+    for index in 1..labels.len() {
+        let (earlier, later) = labels.split_at_mut(index);
+        let label = &mut later[0];
+        for other in earlier {
+            let (own, taken) = (extent(label), extent(other));
+            let (x, y) = &mut label.1;
+            let distance = *y - other.1.1;
+            let (right, vertical) = (taken.end - own.start, LINE_HEIGHT - distance.abs());
+            if right <= 0.0 || vertical <= 0.0 || own.end <= taken.start {
+                continue;
+            }
+            if right < vertical {
+                *x += right;
+            } else {
+                *y += vertical.copysign(distance);
+            }
+        }
+    }
+}
 
 struct Drawing<'a> {
     exchange: &'a Exchange,
