@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use eddy_harness::analysis::explanation::Explanation;
 use eddy_harness::check::set_full::SetAnalysis;
-use eddy_harness::cluster::trace::MessageTable;
+use eddy_harness::cluster::trace::{MessageTable, fault_intervals};
 use eddy_harness::nemesis::Faults;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
@@ -52,6 +52,9 @@ pub struct RunResponse {
     /// Whether each of the request's added commands had an effect, in the order of their times. The list lacks those
     /// that came after the start of the final reads.
     pub effects: Vec<bool>,
+    /// Whether each fault of the recording was still in force when the run ended. The recording cannot tell, because it
+    /// ends such a fault with the history.
+    unrepaired: Vec<bool>,
     /// The recording of the run, in the format of Eddy's web player. The message bodies are stored separately, in
     /// `bodies`. This field is `null` if the request has the `brief` flag.
     pub run: Json,
@@ -136,6 +139,10 @@ impl RunResponse {
             story: anomaly_explanation.map(AnomalyExplanation::from),
             figures: metrics(run, &table),
             effects: request.added.effects(),
+            unrepaired: fault_intervals(run.history())
+                .iter()
+                .map(|fault| fault.repair.is_none())
+                .collect(),
             run: columns,
             bodies,
         }

@@ -46,6 +46,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @property {{ name: string, value: number }[]} figures
  * @property {PanelMetric[]} panel
  * @property {boolean[]} effects  whether each added command had an effect
+ * @property {boolean[]} unrepaired  whether each fault of `run` was still in force at the end
  * @property {import('../../../maelstrom/src/report/assets/player/load.js').RunData} run
  * @property {string[]} bodies
  * @property {Warning[]} [warnings]  the mistakes of the reader's nodes that the checker does not look for

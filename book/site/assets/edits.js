@@ -24,14 +24,14 @@ const WATCH_SECONDS = 6;
 /** The latest time of an added command, in seconds, as in `request.rs`. */
 const ADDED_AT_MAX = 180;
 
-/** The commands that start each fault, and those that end it. The first of those is what the simulator does by itself. */
+/** The command that starts each fault, and those that end it. The first of those is what the simulator does by itself. */
 const FAULTS = [
-  { name: 'kill', starts: ['kill'], ends: ['restart'] },
-  { name: 'pause', starts: ['pause'], ends: ['resume', 'kill', 'restart'] },
-  { name: 'partition', starts: ['cut'], ends: ['heal', 'cut'] },
-  { name: 'loss', starts: ['lose'], ends: ['heal', 'lose'] },
-  { name: 'delays', starts: ['delay'], ends: ['heal', 'delay'] },
-  { name: 'duplication', starts: ['duplicate'], ends: ['heal', 'duplicate'] },
+  { name: 'kill', start: 'kill', ends: ['restart'] },
+  { name: 'pause', start: 'pause', ends: ['resume', 'kill', 'restart'] },
+  { name: 'partition', start: 'cut', ends: ['heal', 'cut'] },
+  { name: 'loss', start: 'lose', ends: ['heal', 'lose'] },
+  { name: 'delays', start: 'delay', ends: ['heal', 'delay'] },
+  { name: 'duplication', start: 'duplicate', ends: ['heal', 'duplicate'] },
 ];
 
 /**
@@ -142,13 +142,10 @@ function withEnding(answer, edit, commands, seconds) {
     );
   /** @type {Map<string, Command>} */
   const repairs = new Map();
-  const faults = run.faults.map((fault) => {
+  const faults = run.faults.map((fault, i) => {
+    if (answer.unrepaired[i]) return { ...fault, to: Infinity };
     const kind = FAULTS.find(({ name }) => name === fault.name);
-    if (!kind || !isOrdered(fault, kind.starts, fault.from)) return fault;
-    // A partition of no duration has the command that started it at its end too.
-    const ends = kind.ends.filter((what) => fault.to > fault.from || fault.to < run.end || !kind.starts.includes(what));
-    if (isOrdered(fault, ends, fault.to)) return fault;
-    if (fault.to === run.end) return { ...fault, to: Infinity };
+    if (!kind || !isOrdered(fault, [kind.start], fault.from) || isOrdered(fault, kind.ends, fault.to)) return fault;
     const repair = { at: fault.to / 1e6, do: kind.ends[0], node: kind.ends[0] === 'heal' ? undefined : fault.nodes[0] };
     repairs.set(JSON.stringify(repair), repair);
     return fault;

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 
@@ -52,24 +53,25 @@ function scenariosOf(challenge) {
  * @param {Question} scenario
  */
 function lighter(scenario) {
-  const { rate, nodes, seconds, commands, faults } = scenario;
+  const { rate, nodes, seconds, commands, faults, options } = scenario;
   // Commands and faults need their nodes and their time.
   const size = commands || faults.length ? {} : { nodes: Math.min(nodes, 5), seconds: Math.min(seconds ?? 3, 3) };
-  return { ...scenario, ...size, rate: rate && Math.min(rate, 5) };
+  // The rate of jobs follows from their duration.
+  const slower = 'ms-per-unit' in options ? { options: { ...options, 'ms-per-unit': '200' } } : {};
+  return { ...scenario, ...size, ...slower, rate: rate && Math.min(rate, 5) };
 }
 
 /**
  * Returns everything that a run has recorded before a time, one line for each event.
  * @param {Answer} answer
- * @param {number} at  in seconds
+ * @param {number} time  in microseconds
  */
-function past({ run: data, bodies }, at) {
-  const time = Math.round(at * 1e6);
+function past({ run: data, bodies }, time) {
   const { messages, operations, faults } = recordingOf(data);
   return [
     ...operations.flatMap(({ invoked, completed, client, f, value, outcome }) => {
-      // The value of an operation includes its result.
-      const end = completed < time ? `${outcome} ${value} at ${completed}` : '';
+      // The value of an operation includes its result. How much of a long one is kept depends on the anomalies.
+      const end = completed < time ? `${outcome} ${value.slice(0, 60)} at ${completed}` : '';
       return invoked < time ? `${invoked} ${client} ${f} ${end}` : [];
     }),
     ...messages.flatMap(({ sent, ended, from, to, fate }, i) =>
@@ -79,7 +81,8 @@ function past({ run: data, bodies }, at) {
     ...faults.flatMap(({ from, to, name, place }) =>
       from < time ? `${from} ${name} ${place} ${to < time ? to : ''}` : [],
     ),
-    ...(data.states ?? []).flatMap((state) => (state[0] < time ? JSON.stringify(state) : [])),
+    // The states of one millisecond are merged.
+    ...(data.states ?? []).flatMap((state) => (state[0] < time - 1000 ? JSON.stringify(state) : [])),
   ];
 }
 
@@ -90,7 +93,9 @@ function past({ run: data, bodies }, at) {
  * @param {string} change
  */
 function assertSamePast(before, after, at, change) {
-  const [expected, actual] = [past(before, at), past(after, at)];
+  // An end is recorded as a start and a duration, so it can be rounded down to just before the change.
+  const time = Math.min(Math.round(at * 1e6) - 1, recordingOf(before.run).end);
+  const [expected, actual] = [past(before, time), past(after, time)];
   const index = [...expected, undefined].findIndex((line, i) => line !== actual[i]);
   assert.equal(actual[index], expected[index], `${change} at ${at} s changes the past`);
 }
@@ -102,8 +107,10 @@ function assertSamePast(before, after, at, change) {
  */
 function assertLoadEnds({ run: data, setting, edit }, added) {
   const times = recordingOf(data).operations.map(({ invoked }) => invoked / 1e6);
-  const quietFrom = Math.max(edit.until, times.findLast((at) => at <= setting.seconds) ?? 0);
-  const later = times.filter((at) => at > setting.seconds && at < quietFrom + RECOVERY_SECONDS - 0.001);
+  // The time limit counts from the first generated operation.
+  const end = setting.seconds + (setting.rate > 0 ? times[0] : 0);
+  const quietFrom = Math.max(edit.until, times.findLast((at) => at <= end) ?? 0);
+  const later = times.filter((at) => at > end && at < quietFrom + RECOVERY_SECONDS - 0.001);
   const generated = later.filter((at) => !added.some((command) => command.do === 'request' && command.at === at));
   assert.deepEqual(generated, [], 'the load was extended');
 }
@@ -139,8 +146,8 @@ async function checkScenario(scenario, body) {
         ...(count > 1 ? { do: 'cut', groups: [nodes.slice(0, 1), nodes.slice(1)] } : { do: 'pause', node: 'n0' }),
       },
     ],
-    nodes.slice(0, 2).map((node) => ({ at: late, do: 'kill', node })),
-    nodes.slice(0, 2).flatMap((node) => [
+    nodes.slice(0, 3).map((node) => ({ at: late, do: 'kill', node })),
+    nodes.slice(0, 3).flatMap((node) => [
       { at: after, do: 'request', node, body },
       { at: after, do: 'pause', node },
     ]),
@@ -171,7 +178,11 @@ for (const challenge of lessons()) {
   test(`in every scenario of ${challenge}, a command changes only what follows it`, async (context) => {
     const { requests } = (await ask('catalog')).find(({ name }) => name === challenge);
     for (const [name, scenario] of scenariosOf(challenge)) {
-      await context.test(name, () => checkScenario(process.env.BOOK_FULL_LOAD ? scenario : lighter(scenario), requests[0].request));
+      // The runs never wait, so the test runner could not report otherwise.
+      await setImmediate();
+      await context.test(name, () =>
+        checkScenario(process.env.BOOK_FULL_LOAD ? scenario : lighter(scenario), requests[0].request),
+      );
     }
   });
 }

@@ -29,7 +29,10 @@ test('flooding passes without its partition, and fails when the reader adds one'
   withPage('challenges/broadcast/index.html', async (page) => {
     await press(page, page.locator('#commands button').first());
     assert.equal(await verdictOf(page), 'valid');
-    assert.match(await page.locator('#advice').textContent(), /passes here, but fails in scenario “flood”/);
+    assert.match(
+      await page.locator('#advice').textContent(),
+      /passes here, but fails in scenario “flood” without your changes/,
+    );
     await press(page, page.locator('[data-do=cut]'));
     assert.equal(await verdictOf(page), 'invalid');
     const isMarked = await page.evaluate(() => {

@@ -113,7 +113,7 @@ test("a step says so if it discards the reader's commands, even if it is the cur
     }
   }));
 
-test('a command says so if it extends the run, and the advice refers to the unedited scenario', () =>
+test('a command says so if it extends the run', () =>
   withPage(`${COUNTER}?run=compare-and-set`, async (page) => {
     await page.locator('#verdict .invalid').waitFor();
     const { width, height } = await page.locator('#bar').boundingBox();
@@ -122,7 +122,6 @@ test('a command says so if it extends the run, and the advice refers to the uned
     await page.locator('#node').selectOption('n0');
     await press(page, page.locator('[data-do=kill]'));
     assert.match(await page.locator('#verdict').innerText(), /run was extended .* until 10\.9 s\. The load was not/);
-    assert.match(await page.locator('#advice').textContent(), /“compare-and-set” without your changes/);
     await press(page, page.locator('#commands button'));
     assert.doesNotMatch(await page.locator('#verdict').innerText(), /extended/);
   }));
