@@ -30,6 +30,9 @@ pub(crate) struct StoredAssessment {
     pub lesson: Option<(String, String)>,
     /// The seed of each of the test's own runs.
     pub seeds: Vec<Option<u64>>,
+    /// How many of those runs have a bug. It is 0 in the files of 0.3.0.
+    #[serde(default)]
+    pub failed_count: usize,
     /// The number of this run among those, from 1. It is `None` for the run with partitions.
     pub position: Option<usize>,
     /// The name of the directory of the run that shows why the test failed, if that run is stored.
@@ -63,6 +66,7 @@ impl StoredAssessment {
             caveats: result.caveats().collect(),
             lesson: lesson.map(|section| (section.link.to_owned(), section.idea.to_owned())),
             seeds: result.seeds(),
+            failed_count: result.runs.iter().filter(|run| run.has_bug()).count(),
             position,
             failed_run: failed_run
                 .and_then(|run| run.origin.directory.as_ref()?.file_name()?.to_str())

@@ -572,9 +572,13 @@ fn each_test_has_its_own_chart_which_names_the_programs_that_it_leaves_out() {
     let dir = create_test_directory();
     let charts = [
         ("3e", "broadcast", "Challenges 3d and 3e"),
-        ("3c", "broadcast-3c", "(no latency was measured): flood."),
+        (
+            "3c",
+            "broadcast-3c",
+            "connected latency was measured): flood.",
+        ),
         ("4", "g-counter", "measured): one-key; compare-and-set."),
-        ("5c", "kafka", "(no latency was published): "),
+        ("5c", "kafka", "latency was published): "),
         ("lin-kv", "lin-kv", "reply latency"),
         ("lin-kv-partition", "lin-kv-partition", "partitions"),
     ];

@@ -67,9 +67,10 @@ fn render_row(run: &ListedRun, columns: &[Metric]) -> Html {
             td {
                 // The verdict of one run would hide how its test has ended.
                 @for assessment in &stored.assessments {
+                    @let name = assessment.tag.suite.short_name();
                     @let status = assessment.status.label().to_lowercase();
-                    div data-status=(status) {
-                        @if stored.assessments.len() > 1 { (assessment.tag.suite.short_name()) " " }
+                    div data-status=(status) data-test=(name.to_lowercase()) {
+                        @if stored.assessments.len() > 1 { (name) " " }
                         (badge(&status))
                     }
                 }

@@ -181,18 +181,14 @@ impl Answer {
             .failed_run
             .as_ref()
             .filter(|name| **name != self.name);
-        // The rest of the page explains this run's own bug. What a reason adds to it, such as how many runs have failed,
-        // appears only here.
-        let own_bug = self
-            .run
-            .bug_reason()
-            .filter(|_| other_run.is_none())
-            .unwrap_or_default();
+        // The rest of the page explains this run's own bug.
+        let shows_reasons = !self.run.has_bug() || other_run.is_some();
         let run_count = assessment.seeds.len();
         html! {
-            @for reason in &assessment.reasons {
-                @let reason = reason.strip_suffix(&own_bug).unwrap_or(reason).trim_end();
-                @if !reason.is_empty() { p { b { (reason) } } }
+            @if shows_reasons {
+                @for reason in &assessment.reasons { p { b { (reason) } } }
+            } @else if assessment.failed_count > 0 && run_count > 1 {
+                p { b { (assessment.failed_count) " of " (run_count) " runs failed." } }
             }
             p {
                 @match assessment.position {

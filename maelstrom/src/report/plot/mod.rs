@@ -178,8 +178,8 @@ impl<'a> Plot<'a> {
     }
 
     fn legend(&self) -> Vec<(Symbol, String)> {
-        let entry = |(class, shape): (&str, &'static str), color, name: &str| {
-            let class = class.to_owned();
+        let entry = |(class, shape): (&str, &str), color, name: &str| {
+            let (class, shape) = (class.to_owned(), shape.to_owned());
             (
                 Symbol {
                     class,

@@ -7,8 +7,8 @@ use textwrap::core::display_width;
 pub(super) const MARGIN: f64 = 12.0;
 
 /// The room for a legend's symbol, and the space after each entry, in pixels.
-const SYMBOL_WIDTH: f64 = 18.0;
-const ENTRY_GAP: f64 = 14.0;
+const SYMBOL_WIDTH: f64 = 22.0;
+const ENTRY_GAP: f64 = 10.0;
 
 /// A font of `plot.css`.
 #[derive(Clone, Copy)]
@@ -70,7 +70,7 @@ pub(super) struct Symbol {
     /// The CSS color, unless the class sets it.
     pub color: Option<&'static str>,
     /// The SVG path data, which starts at the center.
-    pub shape: &'static str,
+    pub shape: String,
 }
 
 impl Symbol {
@@ -136,7 +136,7 @@ impl Block {
             if left + width >= self.right {
                 (left, top) = (MARGIN, self.bottom);
             }
-            self.symbols.push((symbol.clone(), (left + 7.0, top + 9.0)));
+            self.symbols.push((symbol.clone(), (left + 9.0, top + 9.0)));
             self.bottom = top;
             self.add_text(Font::Plain, left + SYMBOL_WIDTH, text);
             left += width + ENTRY_GAP;

@@ -24,26 +24,26 @@ impl Ranking {
             .extend(our_curve(&self.entries, grid.latencies));
         let mut omitted: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (row, series) in self.rows().into_iter().zip(&grid.series) {
-            let (kind, is_correct, reason) = match row {
+            let (kind, is_correct, source) = match row {
                 Row::Measured(entry) if entry.max_latency_ms().is_some() => continue,
-                Row::Measured(entry) => (
-                    kind_of(entry),
-                    entry.result.is_correct(),
-                    "no latency was measured",
-                ),
-                Row::Published(_) => (Kind::Published, true, "no latency was published"),
+                Row::Measured(entry) => (kind_of(entry), entry.result.is_correct(), "measured"),
+                Row::Published(_) => (Kind::Published, true, "published"),
             };
             match chart_point(series, kind, grid.latencies) {
                 Some(point) => frontier.points.push(Point {
                     is_correct,
                     ..point
                 }),
-                None => omitted.entry(reason).or_default().push(&series.name),
+                None => omitted.entry(source).or_default().push(&series.name),
             }
         }
-        let omissions = omitted
-            .into_iter()
-            .map(|(reason, names)| format!("Not drawn ({reason}): {}.", names.join("; ")));
+        let latency = &frontier.panels[0];
+        let omissions = omitted.into_iter().map(|(source, names)| {
+            format!(
+                "Not drawn (no {latency} was {source}): {}.",
+                names.join("; ")
+            )
+        });
         frontier.remarks.extend(omissions.chain(grid.mark_notes()));
         frontier.to_svg(layout)
     }

@@ -8,16 +8,16 @@ use super::document::{KEY, TITLE, describe_source};
 use crate::report::page::{percent_encode, render};
 use crate::report::plot::render_layouts;
 
-/// On a phone, each name gets a line of its own, which leaves the whole width to the metrics. The results come
-/// directly after those, before the column `survives`. The grid has more columns than any table.
+/// On a phone, each name gets a line of its own, which leaves the whole width to the metrics. The results, which
+/// follow the column `survives`, move to the front. The grid has more columns than any table.
 const STYLE: &str = "h2 { font-size: 1.35rem; } tbody th { font-weight: 400; } tr:has(strong) > * { font-weight: 700; }
 @media (width > 40rem) { thead th.n { width: 0; } }
 @media (max-width: 40rem) {
   .scroll table { display: grid; grid-template-columns: repeat(40, min-content); width: max-content; font-size: .78rem; }
   thead, tbody { display: contents; }
   tr { display: grid; grid-column: 1 / -1; grid-template-columns: subgrid; align-items: end; border-bottom: 1px solid var(--line); }
-  th, td { border: 0; padding: .1rem .45rem .1rem 0; } .n + :not(.n) { order: 1; }
-  .scroll tr > :first-child { grid-column: 1 / -1; width: calc(100vw - 3rem); max-width: none; font-size: .9rem; }
+  th, td { border: 0; padding: .1rem .45rem .1rem 0; } .n + :not(.n) ~ * { order: -1; }
+  .scroll tr > :first-child { order: -2; grid-column: 1 / -1; width: calc(100vw - 3rem); max-width: none; font-size: .9rem; }
 }";
 
 pub(crate) fn to_html(rankings: &[Ranking]) -> String {

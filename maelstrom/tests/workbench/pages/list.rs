@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::{Value as Json, json};
+
 use super::{LONG_NAME, assert_readable, count_visible, links, open_file, texts};
 use crate::comparing::can_simulate;
 use crate::live::Browser;
@@ -75,6 +77,41 @@ fn list_and_run_say_whether_a_test_is_solved() {
         texts(&mut browser, ".verdict"),
         ["solved", "not solved", "valid"]
     );
+}
+
+#[test]
+#[ignore = "needs a browser and ptrace"]
+fn filter_tells_apart_the_tests_that_share_a_run() {
+    let Some(mut browser) = Browser::open().filter(|_| can_simulate()) else {
+        return;
+    };
+    let eddy = Eddy::new();
+    eddy.run("test 1 --bin NODE --seeds 1").expect(0, &[]);
+    let path = eddy.path("store/latest/assessments.json");
+    let mut assessments: Vec<Json> = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let mut other = assessments[0].clone();
+    other["suite"]["name"] = json!("strict");
+    other["suite"]["challenge"] = Json::Null;
+    other["status"] = json!("not-solved");
+    assessments.push(other);
+    fs::write(&path, json!(assessments).to_string()).unwrap();
+
+    let server = Server::start(&eddy, r#"exec "$0" serve --port 0"#);
+    browser.leave_page(|browser| browser.navigate(&format!("http://{}/", server.address)));
+    browser.wait_until_ready();
+    assert_eq!(
+        texts(&mut browser, "[data-status]"),
+        ["1 solved", "strict not solved"]
+    );
+    for (filter, count) in [
+        ("strict solved", "0 runs"),
+        ("strict not solved", "1 run"),
+        ("1 not solved", "0 runs"),
+        ("solved", "1 run"),
+    ] {
+        browser.type_into("#filter", filter);
+        assert_eq!(texts(&mut browser, "#count"), [count], "{filter}");
+    }
 }
 
 #[test]

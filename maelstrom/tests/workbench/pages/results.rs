@@ -18,6 +18,13 @@ fn ranking_with_all_steps_is_readable_and_has_no_flat_panel() {
     let dir = create_test_directory();
     run_eddy(&dir, "rank all -v", 0);
     open_file(&mut browser, &dir.path().join("store/rank/all.html"));
+    // The last column has a result, which needs no scrolling.
+    browser.resize(390, 844);
+    let result_edges = "[...document.querySelectorAll('tr > :last-child')].map((cell) => cell.getBoundingClientRect().right)";
+    assert_eq!(
+        browser.evaluate(&format!("Math.max(...{result_edges}) < 390")),
+        true
+    );
     assert_readable(
         &mut browser,
         &format!("{} === 4", count_visible("svg.plot")),

@@ -22,7 +22,7 @@ function show() {
   const words = filter.value.toLowerCase().replaceAll(/\s+/g, ' ').match(/not solved(?!\S)|\S+/g) ?? [];
   const matching = new Set(rows.filter((row) => {
     const text = textOf(row);
-    return words.every((word) => (/^(not )?solved$/.test(word) ? row.querySelector(`[data-status="${word}"]`) : beginsIn(text, word)));
+    return words.every((word) => (/^(not )?solved$/.test(word) ? statusesOf(row, words).includes(word) : beginsIn(text, word)));
   }));
   for (const row of rows) row.hidden = !matching.has(row) && !boxOf(row).checked;
   const others = rows.filter((row) => !row.hidden).length - matching.size;
@@ -30,6 +30,17 @@ function show() {
   compare.disabled = selected().length !== 2;
   keepChoice('filter', filter.value);
   keepChoice('selected', selected());
+}
+
+/**
+ * Returns how a row's tests have ended. A run can belong to several tests, of which `words` may name some.
+ * @param {HTMLTableRowElement} row
+ * @param {string[]} words
+ */
+function statusesOf(row, words) {
+  const tests = [.../** @type {NodeListOf<HTMLElement>} */ (row.querySelectorAll('[data-status]'))].map(({ dataset }) => dataset);
+  const named = tests.filter(({ test = '' }) => words.includes(test));
+  return (named.length ? named : tests).map(({ status }) => status);
 }
 
 /** @param {HTMLTableRowElement} row */

@@ -55,8 +55,10 @@ impl Axis {
                 .collect()
         } else if self.high / self.low > 2000.0 {
             tick_candidates(&[1.0]).collect()
-        } else {
+        } else if self.high / self.low > 10.0 {
             tick_candidates(&[1.0, 2.0, 5.0]).collect()
+        } else {
+            tick_candidates(&[1.0, 1.5, 2.0, 3.0, 5.0, 7.0]).collect()
         };
         ticks.retain(|tick| (self.low..=self.high).contains(tick));
         let labeled = |value| Tick {
@@ -72,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn axis_is_linear_if_it_includes_zero() {
+    fn axis_has_several_ticks_and_is_linear_if_it_includes_zero() {
         let ticks = |values: &[f64]| {
             let ticks = Axis::covering(values.iter().copied()).ticks();
             Vec::from_iter(ticks.iter().map(|tick| tick.value))
@@ -81,6 +83,7 @@ mod tests {
             ticks(&[90.0, 2000.0]),
             [100.0, 200.0, 500.0, 1000.0, 2000.0]
         );
+        assert_eq!(ticks(&[2.2]), [1.5, 2.0, 3.0]);
         assert_eq!(ticks(&[0.0, 6.1]), [0.0, 2.0, 4.0, 6.0]);
         assert!(
             Axis::covering([0.0].into_iter())

@@ -122,7 +122,8 @@ impl Kind {
                 Kind::Own => "m0-6l6 6-6 6-6-6z",
                 Kind::Solution => "m-4-4h8v8h-8z",
                 Kind::Step | Kind::Published => "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
-            },
+            }
+            .to_owned(),
         }
     }
 
@@ -226,7 +227,9 @@ impl Frontier {
         let mut entries =
             Vec::from_iter(kinds.map(|kind| (kind.marker(true), kind.legend().to_owned())));
         entries.extend(self.curves.iter().filter_map(|curve| {
-            Some((curve.points.first()?.kind.marker(true), curve.name.clone()))
+            let mut marker_on_line = curve.points.first()?.kind.marker(true);
+            marker_on_line.shape.insert_str(0, "m-9 0h18m-9 0");
+            Some((marker_on_line, curve.name.clone()))
         }));
         let on_curves = self.curves.iter().flat_map(|curve| &curve.points);
         if self
