@@ -23,7 +23,7 @@ export class Scene {
    * Shows a run.
    * @param {Answer} answer
    * @param {boolean} isOther  whether it is of another cluster, and not the same one with another future
-   * @param {string} name  the text of the button that chose it
+   * @param {string} name  the step or the challenge that ran
    * @param {string[]} [cited]  the names of the metrics to show besides the main ones
    */
   show(answer, isOther, name, cited = []) {

@@ -260,7 +260,7 @@ export class Workshop {
     if (answer.error === undefined) {
       this.shown = question;
       document.body.classList.add('has-run');
-      this.scene.show(answer, rewinds, this.test.name);
+      this.scene.show(answer, rewinds, `challenge ${this.test.name}`);
       const decisive = answer.story?.events[0];
       if (rewinds && decisive) this.scene.stage?.cue(decisive.time);
       by('summary').textContent = `Seed ${answer.seed}: ${describe(question)}`;
