@@ -16,7 +16,8 @@ const STYLE: &str = "h2 { font-size: 1.35rem; } tbody th { font-weight: 400; } t
   .scroll table { display: grid; grid-template-columns: repeat(40, min-content); width: max-content; font-size: .78rem; }
   thead, tbody { display: contents; }
   tr { display: grid; grid-column: 1 / -1; grid-template-columns: subgrid; align-items: end; border-bottom: 1px solid var(--line); }
-  th, td { border: 0; padding: .1rem .45rem .1rem 0; } .n + :not(.n) ~ * { order: -1; }
+  th, td { border: 0; padding: .1rem .45rem .1rem 0; } td { white-space: nowrap; }
+  .n + :not(.n) ~ * { order: -1; }
   .scroll tr > :first-child { order: -2; grid-column: 1 / -1; width: calc(100vw - 3rem); max-width: none; font-size: .9rem; }
 }";
 

@@ -16,13 +16,13 @@
   for (const scroller of visible(document, '.scroll')) {
     scroller.scrollLeft = scroller.scrollWidth;
     for (const { cells } of scroller.querySelectorAll('tr')) {
-      const [name, last] = [cells[0], cells[cells.length - 1]];
+      const [name, ...values] = cells;
       if (!isWithin(box(name), 0, screen) || name.scrollWidth > name.clientWidth + 1) faults.push(`${describe(name)} is out of view`);
-      for (const cell of [...cells].slice(1)) {
+      for (const cell of values) {
         const room = box(scroller).width - (box(cell).top < box(name).bottom - 1 ? box(name).width : 0);
         if (box(cell).width > room + 1) faults.push(`${describe(cell)} does not fit beside ${describe(name)}`);
+        if (box(cell).right > screen) faults.push(`${describe(cell)} cannot be reached`);
       }
-      if (!isWithin(box(last), 0, screen)) faults.push(`${describe(last)} cannot be reached`);
     }
   }
 
