@@ -330,7 +330,7 @@ fn visible_rows(rows: &[MessageRow], focus_us: Option<i64>) -> Range<usize> {
 /// Returns a fault as JSON, with the fields that the report pages display.
 pub fn fault_to_json(fault: &FaultInterval) -> Json {
     json!({
-        "name": fault.name,
+        "name": fault.label(),
         "from": fault.from.as_micros() as i64,
         "to": fault.to.as_micros() as i64,
         "where": fault.place,

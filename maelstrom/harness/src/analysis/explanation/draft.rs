@@ -319,14 +319,19 @@ impl<'a> Draft<'a> {
         }
         let victim = victim.filter(|_| fault.name == "kill");
         let (text, shape) = match victim {
-            Some(node) => (format!("{node} was killed."), Shape::Cut),
+            Some(node) => (format!("{node} {}.", fault.kill_verb()), Shape::Cut),
             None => (phrases::describe_fault(fault), Shape::Band),
         };
         let place = victim.unwrap_or("all nodes");
         let event = self.add_event(fault.from, place, text, Record::Fault(fault.index));
         let nodes = [victim.unwrap_or_default(); 2];
         let time_range = (fault.from, Some(fault.to));
-        self.add_mark((event, Tone::Plain, &fault.name), shape, nodes, time_range);
+        self.add_mark(
+            (event, Tone::Plain, fault.label()),
+            shape,
+            nodes,
+            time_range,
+        );
     }
 
     /// Adds the faults that hit the nodes of the events, as far as they fit. `is_about_data` is false if the events

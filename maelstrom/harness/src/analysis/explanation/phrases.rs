@@ -397,7 +397,7 @@ fn describe_outcome(
 pub(super) fn describe_fault(fault: &FaultInterval) -> String {
     let place = &fault.place;
     match &*fault.name {
-        "kill" if fault.nodes.len() == 1 => format!("{place} was killed."),
+        "kill" if fault.nodes.len() == 1 => format!("{place} {}.", fault.kill_verb()),
         "kill" if !fault.nodes.is_empty() => format!("{} were killed.", list(fault.nodes.clone())),
         "pause" if fault.nodes.len() == 1 => format!("{place} was paused."),
         "loss" => "The network began to lose messages.".to_owned(),

@@ -89,6 +89,25 @@ pub struct FaultInterval {
 }
 
 impl FaultInterval {
+    /// Returns the fault's name for display. It is `crash` for a node's own exit, which the history records as a kill.
+    pub fn label(&self) -> &str {
+        if self.is_crash() { "crash" } else { &self.name }
+    }
+
+    /// Returns what happened to a node of this kill, as the predicate of a sentence.
+    pub(crate) fn kill_verb(&self) -> &'static str {
+        if self.is_crash() {
+            "crashed"
+        } else {
+            "was killed"
+        }
+    }
+
+    fn is_crash(&self) -> bool {
+        let mut states = self.effect.as_map().into_iter().flatten();
+        states.any(|(_, state)| matches!(state, Value::Keyword(name) if &**name == "exited"))
+    }
+
     /// Returns whether the fault was active at some point between `from` and `to`.
     pub(crate) fn overlaps(&self, from: Duration, to: Duration) -> bool {
         self.from <= to && from <= self.to

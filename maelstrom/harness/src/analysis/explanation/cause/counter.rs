@@ -359,9 +359,13 @@ impl<'a> WrongRead<'a> {
                 draft.add_fault(other.kill, None);
             }
         }
-        let verb = if nodes.len() == 1 { "was" } else { "were" };
+        let verb = if nodes.len() == 1 {
+            first.kill.kill_verb()
+        } else {
+            "were killed"
+        };
         let clause = format!(
-            "{} acknowledged additions that sum to {}, and {verb} killed before passing them on",
+            "{} acknowledged additions that sum to {}, and {verb} before passing them on",
             list(nodes),
             sum(&first.unsent)
         );

@@ -174,7 +174,7 @@ pub(super) fn blame_kill_between<'a>(
         .map_or(executed_at, |read| read.time.max(executed_at));
     let kill = records.first_kill(node, held_at, missed_at)?;
     draft.add_fault(kill, Some(node));
-    let clause = format!("{node} was killed in between");
+    let clause = format!("{node} {} in between", kill.kill_verb());
     Some(draft.blame(Cause::Killed, clause).due_to_fault(kill))
 }
 

@@ -175,7 +175,8 @@ impl<'a> Absence<'a, '_> {
             draft.close_spans(node, kill.from);
             draft.subject.link = Some(self.link(None, kill.to..=read_at));
             let clause = format!(
-                "it was killed {} after it had received the value",
+                "it {} {} after it had received the value",
+                kill.kill_verb(),
                 format_duration(kill.from - received_at)
             );
             return draft
