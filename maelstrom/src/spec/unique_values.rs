@@ -11,7 +11,7 @@ use std::time::Duration;
 use eddy_harness::tools::text::shortened;
 use serde_json::Value as Json;
 
-use crate::edn::{Value, json_text};
+use crate::edn::{Float, Value, json_text};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{History, Kind, Operation, Process};
 use crate::workload::{AnyWorkload, DataModel, Effect, RequestSpec};
@@ -20,7 +20,6 @@ use crate::workload::{AnyWorkload, DataModel, Effect, RequestSpec};
 const QUOTED_CHARS_MAX: usize = 40;
 
 /// A value that only one operation may have.
-#[derive(Hash)]
 enum UniqueValue<'a> {
     /// A value that is written to a set, or to a key.
     Write { key: &'a Value, value: &'a Value },
@@ -31,8 +30,30 @@ enum UniqueValue<'a> {
 impl UniqueValue<'_> {
     fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        self.hash(&mut hasher);
+        match self {
+            UniqueValue::Write { key, value } => {
+                (with_integers(key), with_integers(value)).hash(&mut hasher);
+            }
+            UniqueValue::Id { field, value } => (field, with_integers(value)).hash(&mut hasher),
+        }
         hasher.finish()
+    }
+}
+
+/// Replaces each whole float in `value` with an integer, because a node in Python or JavaScript treats 5.0 and 5 as equal.
+fn with_integers(value: &Value) -> Value {
+    match value {
+        Value::Float(Float(float)) if *float == (*float as i128) as f64 => {
+            Value::from(*float as i128)
+        }
+        Value::Vector(items) => Value::Vector(items.iter().map(with_integers).collect()),
+        Value::Map(entries) => Value::Map(
+            entries
+                .into_iter()
+                .map(|(key, value)| (key.clone(), with_integers(value)))
+                .collect(),
+        ),
+        other => other.clone(),
     }
 }
 
