@@ -1,6 +1,7 @@
 //! Follows the faults of a running cluster and the crashes of its nodes, and formats them as JSON.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 use std::time::Duration;
 
 use eddy_harness::cluster::trace::Faults;
@@ -8,6 +9,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use crate::history::Operation;
+use crate::steering::Command;
 
 /// The number of recent faults that are shown. An older fault is omitted unless it is still active.
 const MAX_DISPLAYED_FAULTS: usize = 100;
@@ -48,6 +50,8 @@ pub(super) struct LiveFaults {
     faults: Faults,
     /// The latest crash of each node, by the node's name. The history records a crash as a kill, unless it aborts the run.
     pub crashes: BTreeMap<String, Crash>,
+    /// The commands whose network faults are active. A command cannot end the faults of a nemesis.
+    pub healable: Vec<Command>,
     /// The result of `json`, until the faults change. Computing it takes longer with every fault of the run.
     json: Option<Json>,
 }
@@ -68,6 +72,26 @@ impl LiveFaults {
             }
         }
         self.json = None;
+    }
+
+    /// Processes a command that the run has executed.
+    pub(super) fn observe_command(&mut self, command: &Command) {
+        match command {
+            Command::Heal => self.healable.clear(),
+            Command::Cut { .. } if !self.healable.contains(command) => {
+                self.healable.push(command.clone())
+            }
+            Command::Lose { share }
+            | Command::Duplicate { share }
+            | Command::Delay { share, .. } => {
+                self.healable
+                    .retain(|earlier| discriminant(earlier) != discriminant(command));
+                if *share > 0.0 {
+                    self.healable.push(command.clone());
+                }
+            }
+            _ => {}
+        }
     }
 
     pub(super) fn status(&self, node: &str) -> NodeStatus {

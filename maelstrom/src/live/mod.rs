@@ -37,7 +37,8 @@ use serde_json::Value as Json;
 pub(crate) use form::LiveSteering;
 pub use simulated::play;
 pub(crate) use simulated::{
-    PageData, RunParameters, RunRequest, serve_cluster_page, serve_simulation,
+    OmittedRequest, PageData, RunParameters, RunRequest, ShownRun, serve_cluster_page,
+    serve_simulation,
 };
 pub(crate) use updates::Reporter;
 
@@ -67,6 +68,8 @@ pub(crate) struct Live {
     guard: Guard,
     /// Whether a nemesis injects faults beside those of the user.
     has_nemesis: bool,
+    /// Whether the run resumes a stored one, whose cuts it takes over as if commands had made them.
+    is_resumed: bool,
     commands: Senders,
     /// The handle through which the run queues its updates for the server.
     pub reporter: Reporter,
@@ -87,7 +90,11 @@ impl Live {
     /// # Errors
     ///
     /// Returns an error if the port is in use.
-    pub(crate) fn start(spec: &TestSpec, port: u16) -> Result<(Arc<Live>, LiveSteering)> {
+    pub(crate) fn start(
+        spec: &TestSpec,
+        port: u16,
+        is_resumed: bool,
+    ) -> Result<(Arc<Live>, LiveSteering)> {
         let TestSpec {
             workload, settings, ..
         } = spec;
@@ -99,6 +106,7 @@ impl Live {
             settings: settings.clone(),
             guard: Guard::new(server.address()),
             has_nemesis: !spec.config.faults().is_empty(),
+            is_resumed,
             commands,
             reporter,
             run: OnceLock::new(),

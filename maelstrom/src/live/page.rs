@@ -16,9 +16,9 @@ const STYLE: &str = include_str!("assets/live.css");
 /// The script that serves the page of a finished run after Eddy has exited.
 pub(super) const SERVICE_WORKER: &str = include_str!("assets/worker.js");
 
-const MODULES: [Module; 12] = files! {
+const MODULES: [Module; 13] = files! {
     "assets": "live.js" "feed.js" "events.js" "orders.js" "ask.js" "rate.js" "selected.js" "happenings.js" "findings.js"
-        "clock.js" "carried.js" "offline.js";
+        "clock.js" "carried.js" "offline.js" "tools.js";
 };
 
 /// The clock speeds that the user can select, with their labels. A speed is the rate of the cluster's clock relative to
@@ -36,6 +36,7 @@ pub(super) fn render_page(live: &Live) -> String {
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
         "nemesis": live.has_nemesis,
+        "resumed": live.is_resumed,
         // Whether the workload has a `load` option, as the `jobs` workload does. That option sets the request rate to a
         // fraction of the cluster's capacity.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
@@ -91,7 +92,7 @@ fn cluster_panel() -> Html {
         section id="stage" aria-label="Cluster" {
             div class="tools" role="toolbar" aria-label="Network faults" {
                 button id="split" title="Partitions the nodes into two halves" { "Partition" }
-                button id="heal" { "Heal" }
+                button id="heal" title="Ends the network faults from commands" disabled { "Heal" }
                 button id="lose" aria-pressed="false" title="Loses a tenth of the messages between nodes" { "Lose 10 %" }
                 button id="delay" aria-pressed="false" title="Delays a tenth of the messages by up to a second" { "Delay 10 %" }
                 button id="duplicate" aria-pressed="false" title="Delivers a tenth of the messages twice" { "Duplicate 10 %" }

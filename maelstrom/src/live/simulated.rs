@@ -2,10 +2,12 @@
 //! a fault or to send a client request.
 //!
 //! The seed and the commands fully determine a run, so the server does not keep a cluster running. After each command,
-//! the page asks the server to compute the whole run again.
+//! the page asks the server to compute the whole run again. The server keeps the parameters of the latest run, which
+//! every tab follows.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
 use anyhow::{Context as _, Result};
@@ -47,14 +49,45 @@ const MAX_RATE: f64 = 1000.0;
 pub(crate) struct PageData {
     #[serde(skip)]
     pub title: String,
-    /// The initial parameters of the run. The user can change them, and the page sends them to the server whenever it
-    /// asks for a run. The field is called `question` because the page's JavaScript expects that name.
-    pub question: Json,
     /// The types of client request that the workload's protocol defines.
     pub requests: Vec<RequestSpec>,
     /// The lesson steps (successive versions of a solution) that the user can choose from. Each step is a JSON object
     /// with a `name` and a `summary`.
     pub steps: Json,
+}
+
+/// The parameters of a run. This is the response to `GET /question`, and the body of `POST /run`.
+#[derive(Deserialize, Serialize)]
+struct Revision {
+    /// How often the cluster's parameters have changed. In a request, this is the count that the tab has seen.
+    revision: u64,
+    question: Json,
+}
+
+/// The parameters of the cluster's latest run.
+#[derive(Clone)]
+struct Current(Arc<Mutex<Revision>>);
+
+impl Current {
+    fn lock(&self) -> MutexGuard<'_, Revision> {
+        self.0.lock().expect("replacing a value does not panic")
+    }
+
+    /// Answers the `body` of a `POST /run`, and makes its run the current one. Refuses a tab that has missed a change,
+    /// which it would otherwise undo.
+    fn replace(&self, body: &str, compute: impl FnOnce(&Json) -> Result<String>) -> Result<String> {
+        let Revision { revision, question } =
+            serde_json::from_str(body).context("invalid request")?;
+        anyhow::ensure!(
+            revision == self.lock().revision,
+            "another tab has just changed the run"
+        );
+        let answer = compute(&question)?;
+        let mut current = self.lock();
+        let revision = revision + u64::from(question != current.question);
+        *current = Revision { revision, question };
+        Ok(format!(r#"{{"revision":{revision},"answer":{answer}}}"#))
+    }
 }
 
 /// The body of a pending HTTP request, and the channel for its response.
@@ -64,6 +97,7 @@ struct Api {
     /// The page's URL contains a secret token. The guard rejects HTTP requests that do not include the token.
     guard: Guard,
     page: String,
+    current: Current,
     request_sender: Sender<PendingRequest>,
 }
 
@@ -77,8 +111,9 @@ impl Site for Api {
         match path {
             "" => Response::redirect_with_slash(&self.guard.base_url()),
             "/" if !is_post => Response::html(self.page.clone()),
+            "/question" if !is_post => Response::json(200, &json!(*self.current.lock())),
             "/run" if is_post => self.forward_request(String::from_utf8_lossy(body).into_owned()),
-            "/" => Response::method_not_allowed("GET, HEAD"),
+            "/" | "/question" => Response::method_not_allowed("GET, HEAD"),
             "/run" => Response::method_not_allowed("POST"),
             _ => Response::text_error(404, "There is no such address; see POST /run."),
         }
@@ -99,15 +134,17 @@ impl Api {
 }
 
 /// Serves a cluster's page on localhost until the user presses Ctrl-C. Whenever the page asks for a run,
-/// `handle_request` is called on the current thread. It takes the request's body and returns the response's body.
+/// `compute` is called on the current thread. It takes the run's parameters and returns the run as JSON. `question`
+/// holds the initial parameters.
 ///
 /// # Errors
 ///
 /// Returns an error if the port is in use.
 pub(crate) fn serve_cluster_page(
     page_data: &PageData,
+    question: Json,
     port: u16,
-    mut handle_request: impl FnMut(&str) -> String,
+    mut compute: impl FnMut(&Json) -> Result<String>,
 ) -> Result<()> {
     let interrupts = Interrupts::watch()?;
     let server = Server::listen("127.0.0.1", port)?;
@@ -117,16 +154,28 @@ pub(crate) fn serve_cluster_page(
         guard.base_url()
     ));
     let (request_sender, pending_requests) = channel();
+    let current = Current(Arc::new(Mutex::new(Revision {
+        revision: 0,
+        question,
+    })));
     let api = Api {
         guard,
         page: render_page(page_data),
+        current: current.clone(),
         request_sender,
     };
     thread::spawn(move || server.run(api));
     while !interrupts.arrived() {
         match pending_requests.recv_timeout(TICK_INTERVAL) {
-            // Ignore send errors, because the page may have been closed.
-            Ok((body, response_sender)) => drop(response_sender.send(handle_request(&body))),
+            Ok((body, response_sender)) => {
+                let response = current
+                    .replace(&body, &mut compute)
+                    .unwrap_or_else(|error| {
+                        json!({ "answer": { "error": format!("{error:#}") } }).to_string()
+                    });
+                // The page may have been closed.
+                let _ = response_sender.send(response);
+            }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
@@ -143,7 +192,7 @@ fn render_page(page_data: &PageData) -> String {
     render_player_page(&page_data.title, &nav, &data, "simulated.js", &MODULES)
 }
 
-/// The body of an HTTP request in which the page asks for a run. `seed` and `seconds` override the test's settings.
+/// The parameters with which the page asks for a run. `seed` and `seconds` override the test's settings.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct RunRequest {
@@ -197,7 +246,11 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
             if let Some(seed) = parameters.seed {
                 test = test.seed(seed);
             }
-            test.time_limit(secs(parameters.seconds)).run_and_record()
+            Ok(ShownRun {
+                run: test.time_limit(secs(parameters.seconds)).run_and_record()?,
+                crashed: None,
+                omitted: Vec::new(),
+            })
         },
     );
     let (_, last_run) = outcome?;
@@ -219,9 +272,26 @@ pub(crate) struct RunParameters {
     pub seconds: u64,
 }
 
+/// A run, and what the page shows beside its recording.
+pub(crate) struct ShownRun {
+    pub run: Run,
+    /// The node whose crash aborted the run, if it is known.
+    pub crashed: Option<String>,
+    pub omitted: Vec<OmittedRequest>,
+}
+
+/// A request among the commands that the run leaves out.
+#[derive(Serialize)]
+pub(crate) struct OmittedRequest {
+    pub node: String,
+    pub body: Json,
+    pub reason: String,
+}
+
 /// Serves an interactive cluster, starting with the run that `first_request` describes. `simulate` computes each run
-/// that the page requests, and must be deterministic. When the user presses Ctrl-C, this function returns the most
-/// recent run and its parameters. If `port` is 0, any free port is used.
+/// that the page requests, and must be deterministic. It removes the requests that it omits from the parameters. When
+/// the user presses Ctrl-C, this function returns the most recent run and its parameters. If `port` is 0, any free port
+/// is used.
 ///
 /// # Errors
 ///
@@ -231,9 +301,9 @@ pub(crate) fn serve_simulation(
     settings: &Settings,
     port: u16,
     first_request: RunRequest,
-    simulate: impl Fn(&RunParameters) -> Result<Run>,
+    mut simulate: impl FnMut(&mut RunParameters) -> Result<ShownRun>,
 ) -> Result<(RunParameters, Run)> {
-    let compute_run = |request: &RunRequest| -> Result<(RunParameters, Run)> {
+    let mut compute_run = |request: &RunRequest| -> Result<(RunParameters, ShownRun)> {
         let commands = Schedule::parse(&request.commands, &settings.nodes)
             .and_then(|schedule| schedule.require_rates_up_to(MAX_RATE.max(settings.rate)))
             .map_err(anyhow::Error::msg)?;
@@ -242,41 +312,36 @@ pub(crate) fn serve_simulation(
             seconds <= MAX_SECONDS,
             "a run can last at most {MAX_SECONDS} s"
         );
-        let parameters = RunParameters {
+        let mut parameters = RunParameters {
             commands,
             seed: request.seed,
             seconds,
         };
-        let run = simulate(&parameters)?;
+        let run = simulate(&mut parameters)?;
         Ok((parameters, run))
     };
     // Run once up front, so that configuration errors appear before the user opens the page.
     let (mut last_parameters, mut last_run) = compute_run(&first_request)?;
     let page_data = PageData {
         title: format!("{}, simulated", workload.name()),
-        question: json!(RunRequest {
-            seconds: Some(last_parameters.seconds),
-            ..first_request
-        }),
         requests: workload.requests(),
         steps: json!([]),
     };
-    serve_cluster_page(&page_data, port, |body| {
-        let request = serde_json::from_str::<RunRequest>(body).context("invalid request");
-        match request.and_then(|request| compute_run(&request)) {
-            Ok((parameters, run)) => {
-                last_parameters = parameters;
-                last_run = run;
-                run_to_json(&last_run).to_string()
-            }
-            Err(error) => json!({ "error": format!("{error:#}") }).to_string(),
-        }
+    let question = json!(RunRequest {
+        seconds: Some(last_parameters.seconds),
+        ..first_request
+    });
+    serve_cluster_page(&page_data, question, port, |question| {
+        let request = RunRequest::deserialize(question).context("invalid request")?;
+        (last_parameters, last_run) = compute_run(&request)?;
+        Ok(run_to_json(&last_run).to_string())
     })?;
-    Ok((last_parameters, last_run))
+    Ok((last_parameters, last_run.run))
 }
 
 /// Converts a run to the JSON that the page expects.
-fn run_to_json(run: &Run) -> Json {
+fn run_to_json(shown: &ShownRun) -> Json {
+    let run = &shown.run;
     let table = run.message_table();
     let explanation = Explanation::of(run.decoder(), run.results(), run.history(), Some(&table));
     let Recording { columns, bodies } = Recording::of(run, &table, explanation.as_ref());
@@ -284,6 +349,8 @@ fn run_to_json(run: &Run) -> Json {
     json!({
         "verdict": run.verdict().name(),
         "explanation": failure.or_else(|| run.results().explanation()),
+        "crashed": shown.crashed,
+        "omitted": shown.omitted,
         "run": columns,
         "bodies": bodies,
     })

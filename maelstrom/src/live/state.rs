@@ -17,13 +17,15 @@ use crate::steering::{Command, ScheduledCommand};
 use crate::workload::tracker::Tracker;
 use crate::workload::{AnyWorkload, Decoder, Settings};
 use eddy_harness::analysis::explanation::value_in_words;
+use eddy_harness::cluster::net::Fate;
 use eddy_harness::cluster::trace::{EndpointRole, MessageEvent, NodeState, role};
 use eddy_harness::tools::text::shortened;
 
 /// The maximum number of notes (warnings and progress messages) that are kept.
 const MAX_NOTES: usize = 50;
 
-/// A page that opens during a run gets at most this many earlier entries of the history, and as many commands.
+/// A page that opens during a run gets at most this many earlier entries of the history, as many commands, and as
+/// many messages in flight.
 const MAX_PAST_ENTRIES: usize = 2000;
 
 /// The approximate limit on the number of network messages in one server-sent event. Above the limit, the event
@@ -56,6 +58,8 @@ pub(super) struct State {
     faults: LiveFaults,
     /// The latest invocations and completions, as JSON.
     recent_entries: VecDeque<Json>,
+    /// The sampled messages between servers that are still in flight, as JSON, by their ID.
+    in_flight: BTreeMap<u64, Json>,
     /// The servers to which each server has sent a message.
     links: BTreeMap<String, BTreeSet<String>>,
     /// Infers each node's state by observing the client operations.
@@ -99,6 +103,7 @@ impl State {
             metrics: Metrics::default(),
             faults: LiveFaults::default(),
             recent_entries: VecDeque::new(),
+            in_flight: BTreeMap::new(),
             links: BTreeMap::new(),
             reported_states: BTreeMap::new(),
             notes: Vec::new(),
@@ -144,7 +149,7 @@ impl State {
             match command {
                 Command::Pace { pace } => self.pace = *pace,
                 Command::Traffic { rate } => self.request_rate = *rate,
-                _ => {}
+                _ => self.faults.observe_command(command),
             }
         }
         let earlier_command_count = self.commands.len();
@@ -168,12 +173,14 @@ impl State {
         event
     }
 
-    /// Returns what a page needs if it has missed events: the latest operations and commands, and the links in use.
+    /// Returns what a page needs if it has missed events: the latest operations and commands, the messages in flight,
+    /// and the links in use.
     pub(super) fn past(&self) -> Json {
         let first_command = self.commands.len().saturating_sub(MAX_PAST_ENTRIES);
         json!({
             "operations": self.recent_entries,
             "commands": self.commands_to_json(first_command),
+            "messages": Vec::from_iter(self.in_flight.values()),
             "links": self.links,
         })
     }
@@ -202,10 +209,11 @@ impl State {
             } => {
                 let at = at - self.history_start_us.unwrap_or_default();
                 let time = Duration::from_micros(u64::try_from(at).unwrap_or_default());
+                let is_client = |endpoint| role(endpoint) == EndpointRole::Client;
+                let is_between_servers = !is_client(src) && !is_client(dest);
                 if self.history_start_us.is_some() {
                     self.latest_event_time = self.latest_event_time.max(time);
-                    let is_client = |endpoint| role(endpoint) == EndpointRole::Client;
-                    if !is_client(src) && !is_client(dest) {
+                    if is_between_servers {
                         self.metrics.record_message(time);
                         self.record_link(src, dest);
                     }
@@ -214,13 +222,21 @@ impl State {
                 // message to find the operation's client and node.
                 if id % changes.stride == 0 || operation.is_some() {
                     let body = shortened(body, MAX_TEXT_CHARS);
-                    changes
-                        .messages
-                        .push(json!([id, at, src, dest, operation, body]));
+                    let message = json!([id, at, src, dest, operation, body]);
+                    if is_between_servers {
+                        self.in_flight.insert(*id, message.clone());
+                        if self.in_flight.len() > MAX_PAST_ENTRIES {
+                            self.in_flight.pop_first();
+                        }
+                    }
+                    changes.messages.push(message);
                 }
             }
             MessageEvent::Ended { at, id, fate } => {
                 let at = at - self.history_start_us.unwrap_or_default();
+                if *fate != Fate::Duplicated {
+                    self.in_flight.remove(id);
+                }
                 changes.message_outcomes.push(json!([id, at, fate.name()]));
             }
         }
@@ -318,6 +334,7 @@ impl State {
             "nodes": nodes,
             "figures": self.metrics.snapshot(now),
             "faults": self.faults.json(),
+            "healable": self.faults.healable,
             "exchanges": self.exchanges.to_json(),
             "table": self.tracker.table(now),
             "verdict": self.verdict,

@@ -83,7 +83,12 @@ impl RunPlan<'_> {
 
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
     pub(crate) fn simulate(&self, plan: Plan) -> Result<Run> {
-        completed_by_harness(self.run_in_memory(plan, true)?)
+        self.simulate_observed(plan, &mut NoopObserver)
+    }
+
+    /// Like [`simulate`](RunPlan::simulate), but reports the run's events to `observer`.
+    pub(crate) fn simulate_observed(&self, plan: Plan, observer: &mut dyn Observer) -> Result<Run> {
+        completed_by_harness(self.observe_in_memory(plan, true, observer)?)
     }
 
     /// Performs and checks `plan` without storing it.
@@ -91,7 +96,16 @@ impl RunPlan<'_> {
     /// # Errors
     ///
     /// Returns an error if the host cannot be created, or if the run is [`Discarded`].
-    pub(super) fn run_in_memory(&self, mut plan: Plan, is_simulated: bool) -> Result<Run> {
+    pub(super) fn run_in_memory(&self, plan: Plan, is_simulated: bool) -> Result<Run> {
+        self.observe_in_memory(plan, is_simulated, &mut NoopObserver)
+    }
+
+    fn observe_in_memory(
+        &self,
+        mut plan: Plan,
+        is_simulated: bool,
+        observer: &mut dyn Observer,
+    ) -> Result<Run> {
         let scratch = (!is_simulated).then(scratch_directory).transpose()?;
         let mut host: Box<dyn Host> = match &scratch {
             Some(scratch) => Box::new(self.process_host(&scratch.path().join("node-logs"))?),
@@ -102,7 +116,7 @@ impl RunPlan<'_> {
             .with_record(build_record(self, &*self.test.program()?))
             .in_memory(&mut plan);
         let mut execution = Execution::new(self, &plan);
-        let outcome = execution.run(plan, &mut *host, &mut NoopObserver);
+        let outcome = execution.run(plan, &mut *host, observer);
         let mut run = execution.check(pending, outcome, &*host)?;
         // A simulated run is replayed for its report, so a search need not pay for its stacks.
         if !is_simulated {

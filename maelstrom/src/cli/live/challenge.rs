@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, bail};
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::used_values::{added_requests, require_unused};
@@ -58,22 +59,14 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         .find(|workload| challenge["workload"] == workload.name());
     let page_data = PageData {
         title: format!("{requested_name}, simulated"),
-        // The page's script expects the parameters under the name `question`.
-        question: parameters,
         requests: workload.map_or_default(|workload| workload.requests()),
         steps: challenge["steps"].clone(),
     };
     let mut book_process = BookProcess::start(&program, workload.cloned())?;
     // Run once up front, so that an unknown step or an invalid option appears before the address.
-    let first: Json = book_process
-        .send_request(&page_data.question.to_string())?
-        .parse()?;
-    if let Some(error) = first["error"].as_str() {
-        bail!("{error}");
-    }
-    serve_cluster_page(&page_data, port, |request| {
-        let response = book_process.send_request(request);
-        response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
+    book_process.send_request(&parameters)?;
+    serve_cluster_page(&page_data, parameters, port, |request| {
+        book_process.send_request(request)
     })?;
     Ok(0)
 }
@@ -128,6 +121,12 @@ fn find_book_program() -> Result<PathBuf> {
     Ok(program)
 }
 
+/// The part of a response of `glomers-book` that says whether the run could be computed.
+#[derive(Deserialize)]
+struct BookResponse {
+    error: Option<String>,
+}
+
 /// A running `glomers-book` process.
 struct BookProcess {
     child: Child,
@@ -156,9 +155,8 @@ impl BookProcess {
         })
     }
 
-    fn send_request(&mut self, request: &str) -> Result<String> {
-        // The request must be on one line. Parsing and reserializing it removes any line breaks.
-        let request: Json = serde_json::from_str(request)?;
+    /// Returns the run that `request` describes, as JSON.
+    fn send_request(&mut self, request: &Json) -> Result<String> {
         let commands = request["commands"].as_str().unwrap_or_default();
         if let Some(workload) = &self.workload {
             let added = added_requests(commands, &self.previous_commands);
@@ -168,6 +166,9 @@ impl BookProcess {
         let mut response = String::new();
         let length = self.responses.read_line(&mut response)?;
         anyhow::ensure!(length > 0, "the simulation has ended");
+        if let Some(error) = serde_json::from_str::<BookResponse>(&response)?.error {
+            bail!("{error}");
+        }
         self.previous_commands = commands.to_owned();
         self.previous_response.clone_from(&response);
         Ok(response)

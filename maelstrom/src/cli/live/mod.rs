@@ -109,7 +109,7 @@ fn run_in_real_time(
     port: u16,
     prefix: Option<(RecordedPrefix, String)>,
 ) -> Result<u8> {
-    let (live, commands) = Live::start(spec, port)?;
+    let (live, commands) = Live::start(spec, port, prefix.is_some())?;
     let base_url = live.page_url();
     let greeting = format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {base_url}/\n\nor ask a node:\n\n  curl {base_url}/nodes/{} \

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use anyhow::{Error, Result};
 
-use super::used_values::{added_requests, require_first_use};
-use crate::live::{RunParameters, RunRequest, serve_simulation};
+use super::used_values::{added_requests, find_reuse, without_request};
+use crate::live::{RunParameters, RunRequest, ShownRun, serve_simulation};
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, RunPlan, TestSpec};
 use crate::steering::Schedule;
 use eddy_harness::cluster::host::Interrupts;
+use eddy_harness::run::observer::{Event, Observer};
 use eddy_supervised_host::SupervisedHost;
 
 /// JavaScript's `Number.MAX_SAFE_INTEGER`.
@@ -37,20 +38,32 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .filter(|limit| *limit != ENDLESS_TIME_LIMIT.as_secs()),
     };
     let seed_of = |parameters: &RunParameters| parameters.seed.map_or(seed, Seed);
+    let mut previous_commands = first_commands.clone();
     let (last_parameters, _) = serve_simulation(
         &spec.workload,
         &spec.settings,
         port,
         first_request,
         |parameters| {
-            // The page shows only the history, so it need not wait for the recovery check.
-            let spec = spec_with_parameters(spec, parameters);
-            let run_plan = RunPlan::new(&spec, seed_of(parameters)).map_err(Error::msg)?;
-            let run = run_plan.simulate(run_plan.replay_plan())?;
-            let commands = schedule_text(parameters.commands.clone());
-            let requests = added_requests(&commands, &first_commands);
-            require_first_use(&spec.workload, &requests, run.history())?;
-            Ok(run)
+            let requested_commands = schedule_text(parameters.commands.clone());
+            let new_requests = added_requests(&requested_commands, &previous_commands);
+            let mut commands = requested_commands.clone();
+            let mut omitted = Vec::new();
+            loop {
+                let shown = simulate(&spec_with_parameters(spec, parameters), seed_of(parameters))?;
+                let requests = added_requests(&commands, &first_commands);
+                let Some(reuse) = find_reuse(&spec.workload, &requests, shown.run.history()) else {
+                    previous_commands = requested_commands;
+                    return Ok(ShownRun { omitted, ..shown });
+                };
+                let request = (reuse.node.clone(), reuse.body.clone());
+                anyhow::ensure!(!new_requests.contains(&request), reuse.reason);
+                // With another seed or other commands, the load may reach the value of an accepted request first.
+                commands = without_request(&commands, &request);
+                parameters.commands =
+                    Schedule::parse(&commands, &spec.settings.nodes).map_err(Error::msg)?;
+                omitted.push(reuse);
+            }
         },
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
@@ -61,6 +74,29 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         reporting.verbosity(),
     )?;
     Ok(super::conclude(&finished_run, reporting))
+}
+
+fn simulate(spec: &TestSpec, seed: Seed) -> Result<ShownRun> {
+    let run_plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    let mut crashed = CrashedNode(None);
+    // The page shows only the history, so it need not wait for the recovery check.
+    let run = run_plan.simulate_observed(run_plan.replay_plan(), &mut crashed)?;
+    Ok(ShownRun {
+        run,
+        crashed: crashed.0.map(|node| spec.settings.nodes[node].clone()),
+        omitted: Vec::new(),
+    })
+}
+
+/// The index of the node that has exited by itself, which aborts a simulated run.
+struct CrashedNode(Option<usize>);
+
+impl Observer for CrashedNode {
+    fn observe(&mut self, event: Event<'_>) {
+        if let Event::NodeExited { node, .. } = event {
+            self.0.get_or_insert(node);
+        }
+    }
 }
 
 fn schedule_text(schedule: Schedule) -> String {

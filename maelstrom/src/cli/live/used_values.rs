@@ -1,35 +1,43 @@
-//! Refuses a request to a simulated cluster if the run already uses its value.
+//! Finds the requests to a simulated cluster whose values the run already uses.
 
 use anyhow::{Context, Error, Result};
 use serde_json::Value as Json;
 
-use crate::history::{History, Kind, Operation};
+use crate::history::{History, Kind};
+use crate::live::OmittedRequest;
 use crate::spec::UsedValues;
 use crate::workload::AnyWorkload;
 
 /// A request's node and body.
 pub(super) type Request = (String, Json);
 
-/// Checks that each of the `requests` was the first in the `history` to use its values.
-///
-/// # Errors
-///
-/// Returns an error that names the value.
-pub(super) fn require_first_use(
+/// Returns the earliest of the `requests` that was not the first in the `history` to use its values.
+pub(super) fn find_reuse(
     workload: &AnyWorkload,
     requests: &[Request],
     history: &History,
-) -> Result<()> {
+) -> Option<OmittedRequest> {
     let mut used = UsedValues::new(workload);
-    let requested = entries_for(&used, requests);
+    let requested: Vec<_> = requests
+        .iter()
+        .filter_map(|request @ (node, body)| Some((request, used.entry_for(node, body)?)))
+        .collect();
     for entry in history.clients().filter(|entry| entry.kind == Kind::Invoke) {
-        let is_same = |request: &Operation| request.f == entry.f && request.value == entry.value;
-        if requested.iter().any(is_same) {
-            used.require_new(entry).map_err(Error::msg)?;
+        let same = requested
+            .iter()
+            .rfind(|(_, own)| own.f == entry.f && own.value == entry.value);
+        if let Some(((node, body), _)) = same
+            && let Err(reason) = used.require_new(entry)
+        {
+            return Some(OmittedRequest {
+                node: node.clone(),
+                body: body.clone(),
+                reason,
+            });
         }
         used.record(entry);
     }
-    Ok(())
+    None
 }
 
 /// Checks that no message of a recorded run has a value of the `requests`. `recording` is a response of `glomers-book`,
@@ -44,7 +52,10 @@ pub(super) fn require_unused(
     recording: &str,
 ) -> Result<()> {
     let mut used = UsedValues::new(workload);
-    let requested = entries_for(&used, requests);
+    let requested: Vec<_> = requests
+        .iter()
+        .filter_map(|(node, body)| used.entry_for(node, body))
+        .collect();
     if requested.is_empty() {
         return Ok(());
     }
@@ -62,13 +73,6 @@ pub(super) fn require_unused(
         .try_for_each(|entry| used.require_new(entry).map_err(Error::msg))
 }
 
-fn entries_for(used: &UsedValues, requests: &[Request]) -> Vec<Operation> {
-    requests
-        .iter()
-        .filter_map(|(node, body)| used.entry_for(node, body))
-        .collect()
-}
-
 /// Returns the requests that the schedule `text` has more often than the schedule `earlier`, at whatever time.
 pub(super) fn added_requests(text: &str, earlier: &str) -> Vec<Request> {
     let mut added = requests_in(text);
@@ -80,11 +84,26 @@ pub(super) fn added_requests(text: &str, earlier: &str) -> Vec<Request> {
     added
 }
 
+/// Returns the `schedule` without the last occurrence of `request`.
+pub(super) fn without_request(schedule: &str, request: &Request) -> String {
+    let mut lines: Vec<&str> = schedule.lines().collect();
+    if let Some(position) = lines
+        .iter()
+        .rposition(|line| parse_request(line).as_ref() == Some(request))
+    {
+        lines.remove(position);
+    }
+    lines.join("\n")
+}
+
 fn requests_in(schedule: &str) -> Vec<Request> {
-    schedule
-        .lines()
-        .filter_map(|line| line.parse::<Json>().ok())
-        .filter(|command| command["do"] == "request")
-        .filter_map(|command| Some((command["node"].as_str()?.into(), command["body"].clone())))
-        .collect()
+    schedule.lines().filter_map(parse_request).collect()
+}
+
+fn parse_request(line: &str) -> Option<Request> {
+    let command = line
+        .parse::<Json>()
+        .ok()
+        .filter(|command| command["do"] == "request")?;
+    Some((command["node"].as_str()?.into(), command["body"].clone()))
 }

@@ -1,5 +1,10 @@
-// Checks once per second that Eddy still serves a simulated cluster's page. Eddy answers these probes on another thread
-// than the one that simulates, so a long simulation does not delay them.
+// Asks Eddy once per second for the parameters of a simulated cluster, which also shows that Eddy still runs. Eddy
+// answers these probes on another thread than the one that simulates, so a long simulation does not delay them.
+
+/**
+ * The parameters of the cluster's latest run, and how often they have changed.
+ * @typedef {{ revision: number, question: import('../../report/assets/player/steering.js').Question }} Current
+ */
 
 /** The time between probes, in milliseconds. */
 const INTERVAL = 1000;
@@ -14,6 +19,8 @@ export class Connection {
     this.isLost = false;
     /** Called when Eddy is lost, and when it answers again. */
     this.onChange = () => {};
+    /** Called with the response to each probe. @type {(current: Current) => void} */
+    this.onCurrent = () => {};
     this.isProbing = false;
     /** The number of intervals for which the current probe has been waiting. */
     this.waited = 0;
@@ -25,12 +32,15 @@ export class Connection {
     else if (++this.waited >= PATIENCE) this.setLost(true);
   }
 
+  /** @returns {Promise<Current | undefined>} undefined if Eddy does not answer */
   async probe() {
     this.isProbing = true;
     this.waited = 0;
-    const response = await fetch('.', { method: 'HEAD', cache: 'no-store' }).catch(() => undefined);
+    const current = await fetch('question', { cache: 'no-store' }).then((response) => response.json()).catch(() => undefined);
     this.isProbing = false;
-    this.setLost(!response?.ok);
+    this.setLost(!current);
+    if (current) this.onCurrent(current);
+    return current;
   }
 
   /** @param {boolean} isLost */

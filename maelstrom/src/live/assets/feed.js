@@ -29,8 +29,9 @@ import { Events } from './events.js';
  */
 
 /**
- * What a page needs if it has missed events. `links` lists the servers to which each server has sent messages.
- * @typedef {Pick<News, 'operations' | 'commands'> & { links: Record<string, string[]> }} Past
+ * What a page needs if it has missed events. `messages` are those in flight. `links` lists the servers to which each
+ * server has sent messages.
+ * @typedef {Pick<News, 'operations' | 'commands' | 'messages'> & { links: Record<string, string[]> }} Past
  */
 
 /**
@@ -42,6 +43,7 @@ import { Events } from './events.js';
  * @property {Record<string, { state: string, crash: Crash | null, knows: Knowledge | null, said: { at: number, state: unknown } | null }>} nodes
  * @property {Record<string, number | null>} figures
  * @property {{ name: string, from: number, to: number | null, nodes: string[], place: string, blocked?: Record<string, string[]> }[]} faults
+ * @property {{ do: string, groups?: string[][], one_way?: boolean }[]} healable  the commands whose network faults are active
  * @property {{ title: string, columns: string[], rows: { cells: string[], is_wrong: boolean }[] } | null} table
  * @property {{ verdict: string, anomalies?: string[], explanation: string | null, until?: number, metrics?: string | null, directory?: string, player?: string } | null} verdict
  * @property {string[]} notes
@@ -86,6 +88,8 @@ export class Feed {
     this.news = undefined;
     /** Whether the page has missed events, and has not yet asked for the past. */
     this.lacksPast = false;
+    /** The messages that have ended since the page asked for the past. @type {News['ended'] | undefined} */
+    this.endedMeanwhile = undefined;
     this.pace = 1;
     this.time = 0;
     this.heardAt = performance.now();
@@ -116,22 +120,31 @@ export class Feed {
     Object.assign(this.recording, { messages: [], latest: [], operations: [] });
     this.open.clear();
     this.lacksPast = true;
+    this.endedMeanwhile = undefined;
   }
 
   async fetchPast() {
     this.lacksPast = false;
-    try {
-      this.addPast(await (await fetch('past')).json());
-    } catch {
-      this.lacksPast = true;
-    }
+    /** @type {News['ended']} */
+    const ended = [];
+    this.endedMeanwhile = ended;
+    /** @type {Past | undefined} */
+    const past = await fetch('past').then((response) => response.json()).catch(() => undefined);
+    // After another gap, this past is out of date.
+    if (this.endedMeanwhile !== ended) return;
+    this.endedMeanwhile = undefined;
+    this.lacksPast = !past;
+    if (!past) return;
+    this.addPast(past);
+    this.endMessages(ended);
   }
 
   /**
-   * Adds earlier operations, commands and links. They may overlap with those of the events.
+   * Adds earlier operations, commands, messages and links. They may overlap with those of the events.
    * @param {Past} past
    */
-  addPast({ operations, commands, links }) {
+  addPast({ operations, commands, messages, links }) {
+    this.addMessages(messages);
     for (const entry of operations) this.addEntry(entry);
     this.addCommands(commands);
     for (const [from, receivers] of Object.entries(links)) {
@@ -161,11 +174,9 @@ export class Feed {
     this.time = Math.max(news.time * 1e6, this.pace === news.pace ? Math.min(this.now(), news.time * 1e6 + 50_000) : 0);
     this.heardAt = performance.now();
     this.pace = news['is-over'] ? 0 : news.pace;
-    for (const message of news.messages) this.addMessage(message);
-    for (const [id, at, fate] of news.ended) {
-      if (fate === 'duplicated') continue;
-      this.recording.endMessage(id, at, fate);
-    }
+    this.addMessages(news.messages);
+    this.endMessages(news.ended);
+    for (const ending of news.ended) this.endedMeanwhile?.push(ending);
     for (const entry of news.operations) this.addEntry(entry);
     if (news.past) this.addPast(news.past);
     const crashes = Object.entries(news.nodes).flatMap(([node, { crash }]) =>
@@ -246,16 +257,38 @@ export class Feed {
     this.recording.states.add(at, node, state);
   }
 
-  /** @param {News['messages'][0]} message */
-  addMessage([id, sent, from, to, operation, body]) {
+  /**
+   * Records messages. They may arrive twice, or after later ones.
+   * @param {News['messages']} messages
+   */
+  addMessages(messages) {
+    const { recording } = this;
+    const added = messages.filter(([id]) => recording.placeOf(id) < 0).map((message) => this.toMessage(message));
+    if (added[0]?.id < (recording.messages.at(-1)?.id ?? -1)) {
+      const all = [...recording.messages, ...added].sort((a, b) => a.id - b.id);
+      Object.assign(recording, { messages: [], latest: [] });
+      recording.add({ messages: all });
+    } else recording.add({ messages: added });
+  }
+
+  /** @param {News['ended']} ended */
+  endMessages(ended) {
+    for (const [id, at, fate] of ended) if (fate !== 'duplicated') this.recording.endMessage(id, at, fate);
+  }
+
+  /**
+   * Converts a message of an event, and notes its endpoints.
+   * @param {News['messages'][0]} message
+   * @returns {import('../../report/assets/cluster/recording.js').Message}
+   */
+  toMessage([id, sent, from, to, operation, body]) {
     for (const name of [from, to]) {
       if (this.endpoint(name).role === 'client') this.clients.set(name, sent);
     }
     const type = /"type":\s*"([^"]*)"/.exec(body)?.[1] ?? '';
-    const caused = operation ?? undefined;
-    this.recording.add({ messages: [{ id, sent, ended: Infinity, from, to, type, fate: '', body, operation: caused }] });
     const open = this.open.get(operation ?? -1);
     if (open) open.client ||= from;
+    return { id, sent, ended: Infinity, from, to, type, fate: '', body, operation: operation ?? undefined };
   }
 
   /**

@@ -15,7 +15,8 @@ import { Findings } from './findings.js';
 import { Happenings } from './happenings.js';
 import { OfflinePage } from './offline.js';
 import { Selected } from './selected.js';
-import { order, post, toggle } from './orders.js';
+import { order, post } from './orders.js';
+import { Tools } from './tools.js';
 
 /** @typedef {import('../../report/assets/cluster/recording.js').Message} Message */
 /** @typedef {import('./ask.js').Exchange} Exchange */
@@ -27,6 +28,7 @@ import { order, post, toggle } from './orders.js';
  * @property {import('./ask.js').Spec[]} requests
  * @property {boolean} load  whether traffic is set as a fraction of the cluster's capacity, instead of in ops/s
  * @property {boolean} nemesis  whether a nemesis injects faults
+ * @property {boolean} resumed  whether the run resumes a stored one
  * @property {import('./feed.js').News} [ending]  the last event, if the run is over and the browser has stored the page
  */
 
@@ -49,7 +51,8 @@ const ask = new Ask({
   refusesUsedValues: true,
 });
 const rate = new Rate(setting.load);
-const selected = new Selected(feed, setting.nodes, setting.nemesis);
+const tools = new Tools(feed, setting);
+const selected = new Selected(feed, tools, setting.nodes, setting.nemesis);
 const happenings = new Happenings(feed);
 const findings = new Findings();
 
@@ -98,6 +101,7 @@ feed.listeners.push((news) => {
   ask.skip(news.figures.operations ?? 0);
   rate.show(news.traffic);
   showExchanges(news);
+  tools.show(news);
   selected.show();
   happenings.show(news);
   findings.show(news, feed.commands.some(({ command }) => command.do === 'stop'));
@@ -156,12 +160,6 @@ function draw(at) {
 }
 requestAnimationFrame(draw);
 
-by('split').onclick = () => order({ do: 'cut', groups: [
-  setting.nodes.slice(0, setting.nodes.length >> 1), setting.nodes.slice(setting.nodes.length >> 1)] });
-by('heal').onclick = () => order({ do: 'heal' });
-toggle(by('lose'), feed, 'loss', (share) => ({ do: 'lose', share }));
-toggle(by('delay'), feed, 'delays', (share) => ({ do: 'delay', share, up_to_ms: 1000 }));
-toggle(by('duplicate'), feed, 'duplication', (share) => ({ do: 'duplicate', share }));
 by('stop').onclick = () => order({ do: 'stop' });
 
 if (setting.ending) feed.take(setting.ending);

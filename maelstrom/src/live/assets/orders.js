@@ -3,8 +3,6 @@
 import { by, write } from '../../report/assets/cluster/dom.js';
 import { parseExact } from '../../report/assets/cluster/json.js';
 
-/** @typedef {import('./feed.js').Feed} Feed */
-
 /**
  * Posts JSON to a URL relative to the page, and returns the parsed response. If the request fails, `ok` is false and
  * `answer.error` says why. `isTimeout` means that the request ran, but got no reply.
@@ -29,17 +27,4 @@ export async function order(command) {
   const problem = by('selected').querySelector('.problem');
   if (problem) write(problem, ok ? '' : answer.error);
   return ok;
-}
-
-/**
- * Makes a button toggle a network fault, which affects 10% of the messages while it is on.
- * @param {HTMLElement} button
- * @param {Feed} feed
- * @param {string} fault  the name of the fault in the recording
- * @param {(share: number) => { do: string }} command
- */
-export function toggle(button, feed, fault, command) {
-  const isOn = () => feed.recording.faultsAt(feed.now()).some(({ name }) => name === fault);
-  button.onclick = () => order(command(isOn() ? 0 : 0.1));
-  feed.listeners.push(() => button.setAttribute('aria-pressed', String(isOn())));
 }

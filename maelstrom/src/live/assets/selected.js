@@ -31,10 +31,12 @@ const DOES = {
 export class Selected {
   /**
    * @param {Feed} feed
+   * @param {import('./tools.js').Tools} tools
    * @param {string[]} nodes
    * @param {boolean} hasNemesis
    */
-  constructor(feed, nodes, hasNemesis) {
+  constructor(feed, tools, nodes, hasNemesis) {
+    this.tools = tools;
     this.hasNemesis = hasNemesis;
     this.feed = feed;
     this.nodes = nodes;
@@ -82,17 +84,22 @@ export class Selected {
     const report = state === 'crashed' ? this.feed.news?.nodes[name]?.crash?.report : '';
     const rest = this.nodes.filter((other) => other !== name);
     const isCutOff = rest.length > 0 && rest.every((other) => isCut(faults, name, other) && isCut(faults, other, name));
-    return [`${name} ${state} ${isCutOff} ${report}`, () => (isNode ? [
+    const isHealable = isCutOff && rest.some((other) => this.tools.heals(name, other));
+    return [`${name} ${state} ${isCutOff} ${isHealable} ${report}`, () => (isNode ? [
       element('h2', {}, state === 'crashed' ? `${name} has crashed` : `${name} is ${state}`),
       element('div', { className: 'row' }, ...DOES[state].map(([text, what]) => button(text, { do: what, node: name })),
-        ...(isCutOff ? this.heal() : rest.length ? [button('Cut off', { do: 'cut', groups: [[name], rest] })] : [])),
+        ...(isCutOff ? this.heal(isHealable) : rest.length ? [button('Cut off', { do: 'cut', groups: [[name], rest] })] : [])),
       ...(report ? [element('pre', { className: 'why' }, report)] : []),
       this.log(name),
     ] : [element('h2', {}, name), element('p', { className: 'quiet' }, 'A service of the harness: it always runs.')])];
   }
 
-  /** Returns the button that ends a cut, and a note on what else it does. */
-  heal() {
+  /**
+   * Returns the button that ends a cut, and a note on what else it does.
+   * @param {boolean} isHealable  whether a command has made the cut
+   */
+  heal(isHealable) {
+    if (!isHealable) return [element('small', { className: 'quiet' }, 'The nemesis made this cut, and will end it.')];
     const note = this.hasNemesis ? 'Heal ends the network faults from commands. The nemesis ends its own.' : 'Heal ends all network faults.';
     return [button('Heal', { do: 'heal' }), element('small', { className: 'quiet' }, note)];
   }
@@ -133,9 +140,10 @@ export class Selected {
     const [there, back] = [isCut(faults, a, b), isCut(faults, b, a)];
     const state = there && back ? 'is cut' : there ? `loses what ${a} sends` : back ? `loses what ${b} sends` : 'works';
     const isBetweenNodes = [a, b].every((name) => this.nodes.includes(name));
-    return [`${a} ${b} ${state}`, () => [
+    const isHealable = this.tools.heals(a, b);
+    return [`${a} ${b} ${state} ${isHealable}`, () => [
       element('h2', {}, `${a} – ${b} ${state}`),
-      there || back ? element('div', { className: 'row' }, ...this.heal()) : isBetweenNodes ? element('div', { className: 'row' }, button('Cut', { do: 'cut', groups: [[a], [b]] }),
+      there || back ? element('div', { className: 'row' }, ...this.heal(isHealable)) : isBetweenNodes ? element('div', { className: 'row' }, button('Cut', { do: 'cut', groups: [[a], [b]] }),
         button(`Only ${a} → ${b}`, { do: 'cut', groups: [[a], [b]], one_way: true }),
         button(`Only ${b} → ${a}`, { do: 'cut', groups: [[b], [a]], one_way: true }))
         : element('p', { className: 'quiet' }, 'Links to services cannot be cut.'),

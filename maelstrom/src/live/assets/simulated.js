@@ -1,5 +1,5 @@
-// The page of a simulated cluster: the player, with controls for commands and for requests to nodes. The server is
-// stateless. Given a seed and a list of commands, it returns the whole run.
+// The page of a simulated cluster: the player, with controls for commands and for requests to nodes. Given a seed
+// and a list of commands, the server returns the whole run. It keeps the latest ones, and every tab follows them.
 
 import { by, element } from '../../report/assets/cluster/dom.js';
 import { stopOf } from '../../report/assets/cluster/spots.js';
@@ -11,34 +11,31 @@ import { Connection } from './connection.js';
 /** @typedef {import('../../report/assets/player/steering.js').Answer} Answer */
 /** @typedef {import('../../report/assets/player/steering.js').Question} Question */
 
-/** @type {{ question: Question, requests: import('./ask.js').Spec[], steps: { name: string, summary: string }[] }} */
+/** @type {{ requests: import('./ask.js').Spec[], steps: { name: string, summary: string }[] }} */
 const setting = JSON.parse(by('setting').textContent ?? '');
 
 const connection = new Connection();
 /** The error while Eddy does not answer. */
 const LOST = 'connection lost';
 
-/**
- * What survives a reload: the last run's seed, step and commands, and the time shown.
- * @typedef {{ question?: Question, now?: number }} Session
- */
+/** The revision of the cluster's parameters that this tab shows. */
+let revision = 0;
 
-/** The key in `sessionStorage`. The path contains a token that is unique to the cluster. */
-const SESSION = `eddy.${location.pathname}`;
+/** The key in `sessionStorage` of the time shown, which survives a reload. The path is unique to the cluster. */
+const TIME = `eddy.${location.pathname}`;
 
-/** @returns {Session} */
-function recall() {
+function recallTime() {
   try {
-    return JSON.parse(sessionStorage.getItem(SESSION) ?? '{}');
+    return sessionStorage.getItem(TIME);
   } catch {
-    return {};
+    return null;
   }
 }
 
-/** @param {Session} session */
-function remember(session) {
+/** @param {number} now */
+function rememberTime(now) {
   try {
-    sessionStorage.setItem(SESSION, JSON.stringify({ ...recall(), ...session }));
+    sessionStorage.setItem(TIME, String(now));
   } catch {
     // Where storage is blocked, a reload starts from the beginning.
   }
@@ -51,20 +48,25 @@ function remember(session) {
 async function ask(question) {
   if (connection.isLost) return /** @type {Answer} */ ({ error: LOST });
   try {
-    const response = await fetch('run', { method: 'POST', body: JSON.stringify(question) });
-    const answer = await response.json();
-    if (!answer.error) remember({ question });
-    return answer;
+    const response = await fetch('run', { method: 'POST', body: JSON.stringify({ revision, question }) });
+    const body = await response.json();
+    revision = body.revision ?? revision;
+    return body.answer ?? body;
   } catch {
     connection.setLost(true);
     return /** @type {Answer} */ ({ error: LOST });
   }
 }
 
-/** @param {Question} question */
-async function begin(question) {
+async function begin() {
+  const current = await connection.probe();
+  const question = current?.question ?? {};
+  revision = current?.revision ?? 0;
   const first = await ask(question);
   if (first.error) {
+    const latest = await connection.probe();
+    // Another tab has changed the run since the first probe.
+    if (latest && latest.revision !== revision) return begin();
     by('details').textContent = first.error;
     return;
   }
@@ -72,19 +74,36 @@ async function begin(question) {
   player.addBodies(first.bodies);
   const steering = new Steering(player, ask, question);
   steering.judge(first);
-  const { now } = recall();
-  if (now === undefined) player.playback.play(!player.clock.isStill);
-  else player.playback.seek(now);
-  addEventListener('pagehide', () => remember({ now: player.clock.now }));
+  const now = recallTime();
+  if (now === null) player.playback.play(!player.clock.isStill);
+  else player.playback.seek(Number(now));
+  addEventListener('pagehide', () => rememberTime(player.clock.now));
   connection.onChange = () => {
     by('lost').hidden = !connection.isLost;
     if (connection.isLost) steering.showError(LOST);
     else steering.compute();
   };
   offerRequests(steering);
-  chooseSteps(steering);
+  const showStep = chooseSteps(steering);
+  connection.onCurrent = async (latest) => {
+    if (await follow(steering, latest)) showStep();
+  };
   player.start(performance.now());
   document.documentElement.dataset.ready = 'true';
+}
+
+/**
+ * Switches to the cluster's run if another tab has changed it, and returns whether it did.
+ * @param {Steering} steering
+ * @param {import('./connection.js').Current} current
+ */
+async function follow(steering, current) {
+  const earlier = revision;
+  if (current.revision <= earlier || steering.awaited || steering.settled) return false;
+  revision = current.revision;
+  const error = await steering.adopt(current.question);
+  if (error) revision = earlier;
+  return !error;
 }
 
 /**
@@ -111,11 +130,11 @@ function offerRequests(steering) {
 }
 
 /**
- * Adds a menu for switching to another step of the same challenge.
+ * Adds a menu for switching to another step of the same challenge. Returns a function that updates the menu.
  * @param {Steering} steering
  */
 function chooseSteps(steering) {
-  if (setting.steps.length < 2) return;
+  if (setting.steps.length < 2) return () => {};
   const steps = element('select', { ariaLabel: 'Program' }, ...setting.steps.map(({ name, summary }) => element('option', { value: name, title: summary }, name)));
   const showStep = () => (steps.value = String(steering.question.step ?? setting.steps[setting.steps.length - 1].name));
   showStep();
@@ -125,6 +144,7 @@ function chooseSteps(steering) {
     showStep();
   };
   by('steer').prepend(steps);
+  return showStep;
 }
 
-begin(recall().question ?? setting.question);
+begin();

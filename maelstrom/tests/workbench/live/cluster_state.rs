@@ -2,7 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
+use super::cluster::http_request;
 use super::page_state::expect_status;
+use super::unique_values::write_node;
 use super::{Browser, Cluster, misbehaving_node_path, write_executable};
 use crate::processes::Eddy;
 
@@ -19,7 +21,7 @@ pub(super) fn load(page: &mut Browser, cluster: &Cluster) {
 }
 
 /// Waits until the first element that matches `selector` contains `text`.
-fn expect_text(page: &mut Browser, selector: &str, text: &str) {
+pub(super) fn expect_text(page: &mut Browser, selector: &str, text: &str) {
     page.wait_until(
         &format!("{selector} contains {text}"),
         &format!("document.querySelector({selector:?})?.innerText.includes({text:?})"),
@@ -196,5 +198,105 @@ fn crashed_node_is_shown_with_its_last_words() {
     std::fs::write(eddy.path("fail"), "\n").unwrap();
     expect_text(&mut page, "#verdict", "n0 crashed");
     expect_text(&mut page, "#why", "failed in init");
+    assert_eq!(page.take_errors(), [""; 0]);
+}
+
+#[test]
+#[ignore = "needs a browser"]
+fn stored_run_calls_a_crash_a_crash() {
+    let Some(mut page) = Browser::open() else {
+        return;
+    };
+    let eddy = Eddy::new();
+    write_node(
+        &eddy,
+        r#"while read -r line; do
+            case $line in *'"crash"'*) exit; esac
+            echo "$line"
+        done"#,
+    );
+    let cluster = Cluster::start(&eddy, "-w broadcast --bin ./node --node-count 1 --rate 0");
+    let broadcast = json!({ "type": "broadcast", "message": 1 });
+    assert_eq!(cluster.post("nodes/n0", &broadcast).0, 200);
+    cluster.post("nodes/n0", &json!({ "type": "crash" }));
+    cluster.wait_until("n0 crashes", |state| {
+        state["nodes"]["n0"]["state"] == "crashed"
+    });
+    give(&cluster, json!({ "do": "restart", "node": "n0" }));
+    assert_eq!(cluster.post("nodes/n0", &json!({ "type": "read" })).0, 200);
+    give(&cluster, json!({ "do": "stop" }));
+    let console = cluster.wait_for_exit();
+    assert!(
+        console.contains("it crashed") && !console.contains("killed"),
+        "{console}"
+    );
+
+    let player = eddy.path("store/latest/messages.html");
+    page.navigate(&format!("file://{}", player.display()));
+    page.wait_until_ready();
+    page.evaluate("document.querySelector('#steps [title$=\"n0 crashed.\"]').click()");
+    page.wait_until(
+        "the diagram shows the crash",
+        "document.querySelector('[data-node=n0]').ariaLabel === 'n0, crashed'",
+    );
+    assert_eq!(page.take_errors(), [""; 0]);
+}
+
+#[test]
+#[ignore = "needs a browser"]
+fn reloaded_page_can_drop_a_waiting_message() {
+    let Some(mut page) = Browser::open() else {
+        return;
+    };
+    let eddy = Eddy::new();
+    write_node(
+        &eddy,
+        r#"while read -r line; do
+            case $line in *'"broadcast"'*) echo '{"src":"n0","dest":"n1","body":{"type":"gossip"}}' >&3; esac
+            echo "$line"
+        done"#,
+    );
+    let cluster = Cluster::start(&eddy, "-w broadcast --bin ./node --node-count 2 --rate 0");
+    give(&cluster, json!({ "do": "pace", "pace": 0 }));
+    let broadcast = json!({ "type": "broadcast", "message": 1 });
+    assert_eq!(cluster.post("nodes/n0", &broadcast).0, 200);
+    for _ in 0..2 {
+        load(&mut page, &cluster);
+        page.wait_until(
+            "the message waits",
+            "document.querySelectorAll('.dot').length === 1",
+        );
+    }
+    page.evaluate(
+        "document.querySelector('.dot').dispatchEvent(new PointerEvent('pointerdown', { bubbles: true }))",
+    );
+    page.click("#selected button", "Drop");
+    expect_text(&mut page, "#selected", "n0 → n1, lost");
+    let (_, past) = http_request(&cluster.base_url, "GET", "past", "", "");
+    assert!(past.contains(r#""messages":[]"#), "{past}");
+    assert_eq!(page.take_errors(), [""; 0]);
+}
+
+#[test]
+#[ignore = "needs a browser"]
+fn buttons_do_not_offer_to_end_the_faults_of_a_nemesis() {
+    let Some(mut page) = Browser::open() else {
+        return;
+    };
+    let eddy = Eddy::new();
+    let options = "-w echo --bin NODE --node-count 2 --rate 0 --nemesis partition,loss --nemesis-interval 0.2";
+    let cluster = Cluster::start(&eddy, options);
+    load(&mut page, &cluster);
+    select_node(&mut page, "n0");
+    expect_text(&mut page, "#selected", "The nemesis made this cut");
+    let buttons = "[document.querySelector('#heal').disabled, document.querySelector('#lose').ariaPressed].join()";
+    assert_eq!(page.evaluate(buttons), "true,false");
+    page.click("#lose", "Lose 10 %");
+    page.wait_until(
+        "the loss can be healed",
+        &format!("{buttons} === 'false,true'"),
+    );
+    page.click("#heal", "Heal");
+    page.wait_until("the loss is healed", &format!("{buttons} === 'true,false'"));
     assert_eq!(page.take_errors(), [""; 0]);
 }

@@ -8,6 +8,7 @@ mod browser;
 mod cluster;
 mod cluster_state;
 mod page_state;
+mod simulated;
 mod unique_values;
 
 use serde_json::{Value as Json, json};

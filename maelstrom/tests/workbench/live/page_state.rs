@@ -40,7 +40,7 @@ pub(super) fn open_broadcast(eddy: &Eddy, is_simulated: bool) -> Option<(Cluster
 }
 
 /// Moves a simulated cluster's page to a time.
-fn seek(page: &mut Browser, seconds: u32) {
+pub(super) fn seek(page: &mut Browser, seconds: u32) {
     page.evaluate(&format!("location.hash = 't={seconds}'"));
     page.wait_until(
         "the page shows that time",
@@ -186,7 +186,7 @@ fn numbers_are_sent_as_typed_or_refused() {
             send(&mut page, "message", number, &refusal);
         }
         page.choose("#ask [name=type]", "any body");
-        let fraction = r#"{"type":"broadcast","message":1.0}"#;
+        let fraction = r#"{"type":"broadcast","message":4242.0}"#;
         send(&mut page, "body", fraction, fraction);
         if is_simulated {
             // At the same moment, the read would be concurrent with the broadcast.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::cluster::retry_until_ok;
+use super::cluster::{http_request, retry_until_ok};
 use super::cluster_state::{give, load};
 use super::page_state::{open_broadcast, send};
 use super::{Browser, Cluster, misbehaving_node_path, write_executable};
@@ -10,7 +10,7 @@ use crate::processes::Eddy;
 
 /// Writes the program `./node`, which passes its input through the shell command `filter` to the test node. The
 /// filter can write messages to file descriptor 3.
-fn write_node(eddy: &Eddy, filter: &str) {
+pub(super) fn write_node(eddy: &Eddy, filter: &str) {
     let node = misbehaving_node_path();
     let script = format!("#!/bin/sh\nexec 3>&1\n{filter} | '{}'", node.display());
     write_executable(&eddy.path("node"), script);
@@ -123,4 +123,23 @@ fn only_a_message_that_carries_a_value_is_labeled_with_it() {
         "[...document.querySelectorAll('.dot')].map((dot) => dot.textContent).join() === ',42'",
     );
     assert_eq!(page.take_errors(), [""; 0]);
+}
+
+#[test]
+fn form_refuses_a_used_number_in_another_notation() {
+    let eddy = Eddy::new();
+    let cluster = Cluster::start(&eddy, "-w broadcast --bin NODE --node-count 1 --rate 0");
+    for (value, expected_status) in [
+        ("500", 200),
+        ("500.0", 409),
+        ("5e2", 409),
+        ("500.5", 200),
+        (r#""500""#, 200),
+        (r#"[{"a":-0.0}]"#, 200),
+        (r#"[{"a":0}]"#, 409),
+    ] {
+        let body = format!(r#"{{"type":"broadcast","message":{value}}}"#);
+        let (status, response) = http_request(&cluster.base_url, "POST", "form/n0", &body, "");
+        assert_eq!(status, expected_status, "{value}: {response}");
+    }
 }

@@ -32,6 +32,8 @@ import { Marks } from './marks.js';
  * @property {string[]} bodies
  * @property {string} verdict
  * @property {string | null} explanation
+ * @property {string | null} [crashed]  the node whose crash aborted the run
+ * @property {{ node: string, body: unknown, reason: string }[]} [omitted]  the requests that the run leaves out
  * @property {string} [error]  set if the run could not be computed
  */
 
@@ -61,6 +63,8 @@ export class Steering {
     this.settled = undefined;
     /** The state that belongs to the run on the screen. A failed computation returns to it. */
     this.shown = this.snapshot();
+    /** What is known about the run on the screen beside its recording. @type {Partial<Answer>} */
+    this.answer = {};
     /** Called when the commands or the run have changed. */
     this.onChange = () => {};
     /** The computation in progress, if any. @type {Promise<string | undefined> | null} */
@@ -93,20 +97,32 @@ export class Steering {
     const nodes = () => player.recording.named('node');
     by('split').onclick = () => this.give({ do: 'cut', groups: [nodes().slice(0, nodes().length >> 1), nodes().slice(nodes().length >> 1)] });
     by('heal').onclick = () => this.give({ do: 'heal' });
-    by('lose').onclick = () => this.give({ do: 'lose', share: this.isOn('loss') ? 0 : 0.1 });
+    by('lose').onclick = () => this.give({ do: 'lose', share: this.isLosing() ? 0 : 0.1 });
     by('undo').onclick = () => this.step(this.before, this.after);
     by('redo').onclick = () => this.step(this.after, this.before);
     by('seed').onclick = () => this.reseed();
-    by('ended').onclick = () => {
-      by('wrong').hidden = false;
-      player.wrong.show(0);
-    };
+    by('ended').onclick = () => this.showFailure();
     player.scene.cluster.reactions.onCut = (side, rest) => this.give({ do: 'cut', groups: [side, rest] });
   }
 
-  /** @param {string} fault */
-  isOn(fault) {
-    return this.player.recording.faultsAt(this.player.clock.now).some(({ name }) => name === fault);
+  /** Returns whether a command makes the network lose messages now. A command cannot end the loss of a nemesis. */
+  isLosing() {
+    const latest = this.commands.findLast((command) => command.at * 1e6 <= this.player.clock.now + 1 && ['lose', 'heal'].includes(command.do));
+    return Number(latest?.share) > 0;
+  }
+
+  /** Shows the crashed node, or else the first anomaly. */
+  showFailure() {
+    const { playback, recording, selection, wrong } = this.player;
+    const { crashed } = this.answer;
+    if (crashed) {
+      playback.seek(recording.end);
+      selection.select({ node: crashed });
+      by('details').scrollIntoView({ block: 'nearest' });
+    }
+    by('wrong').hidden = !wrong.findings.length;
+    if (!crashed) wrong.show(0);
+    else wrong.describe(0);
   }
 
   /**
@@ -135,6 +151,8 @@ export class Steering {
   replyTo({ at, node, body }) {
     const { messages } = this.player.recording;
     const asked = canonical(JSON.stringify(body));
+    const omitted = this.answer.omitted?.find((request) => request.node === node && canonical(JSON.stringify(request.body)) === asked);
+    if (omitted) return JSON.stringify({ error: `left out, because ${omitted.reason}` });
     const sent = messages.find((message) =>
       message.sent >= Math.round(at * 1e6) - 1 && message.to === node && message.operation !== undefined && canonical(message.body) === asked);
     const reply = sent && messages.find((message) => message.sent >= sent.sent && message.from === node && message.to === sent.from);
@@ -169,6 +187,18 @@ export class Steering {
     this.compute();
   }
 
+  /**
+   * Switches to a run that was changed elsewhere.
+   * @param {Question} question
+   */
+  adopt(question) {
+    const commands = parse(question.commands ?? '');
+    // Undoing an earlier change would discard the new commands.
+    if (JSON.stringify(commands) !== JSON.stringify(this.commands)) Object.assign(this, { commands, before: [], after: [] });
+    this.question = question;
+    return this.compute();
+  }
+
   /** Switches to the next seed, which changes the latencies, election timeouts and operations. */
   reseed() {
     this.question = { ...this.question, seed: (Number(this.question.seed) || 1) + 1 };
@@ -178,7 +208,7 @@ export class Steering {
   /** Doubles the run's duration, up to `SECONDS_MAX`, and resumes playback. */
   async goOn() {
     const seconds = Math.min(SECONDS_MAX, 2 * (this.question.seconds ?? Math.ceil(this.player.recording.end / 1e6)));
-    if (seconds === this.question.seconds) return;
+    if (seconds === this.question.seconds || this.answer.crashed) return;
     this.question = { ...this.question, seconds };
     const error = await this.compute();
     if (!error) this.player.playback.play(true);
@@ -227,14 +257,27 @@ export class Steering {
    * Shows the verdict. The anomaly panel would get in the way, so it opens only when the user clicks the verdict.
    * @param {Answer} answer
    */
-  judge({ run, verdict, explanation }) {
+  judge(answer) {
+    const { run, verdict, explanation, crashed } = answer;
+    const { recording, selection } = this.player;
+    this.answer = answer;
+    // The crash is the run's last event, and the history has no entry for it.
+    if (crashed) recording.add({ faults: [{ name: 'crash', from: recording.end, to: recording.end + 1, nodes: [crashed], place: crashed }] });
     const ended = by('ended');
     by('wrong').hidden = true;
-    const name = run.findings[0]?.anomaly;
+    const name = crashed ? `${crashed} crashed` : run.findings[0]?.anomaly;
     ended.className = `verdict ${verdict}`;
     ended.textContent = verdict === 'valid' ? 'valid' : `${verdict}${name ? `: ${name}` : ''}`;
     ended.title = explanation?.split('\n')[0] ?? '';
-    /** @type {HTMLButtonElement} */ (ended).disabled = !run.findings.length;
+    /** @type {HTMLButtonElement} */ (ended).disabled = !name;
+    selection.write();
+  }
+
+  /** Returns the reason for the verdict if the anomaly panel does not have it, such as a crashed node's last output. */
+  reason() {
+    const { run, verdict, explanation, crashed } = this.answer;
+    const isNeeded = crashed || (verdict !== 'valid' && !run?.findings.length);
+    return explanation && isNeeded ? [element('pre', { className: 'why' }, explanation)] : [];
   }
 
   showCommands() {
@@ -250,7 +293,7 @@ export class Steering {
    * @returns {Node[]}
    */
   actionsFor({ node, message, link, operation }) {
-    if (!node && !message && !link && !operation) return [element('p', {}, HINT)];
+    if (!node && !message && !link && !operation) return [...this.reason(), element('p', {}, HINT)];
     const { recording, clock } = this.player;
     const nodes = recording.named('node');
     const faults = recording.faultsAt(clock.now);
@@ -258,6 +301,7 @@ export class Steering {
     let actions = [];
     if (node && nodes.includes(node)) {
       const stop = stopOf(node, faults);
+      if (stop === 'crashed') return this.reason();
       const rest = nodes.filter((other) => other !== node);
       actions = stop === 'killed' ? [['Restart', { do: 'restart', node }]]
         : [stop ? ['Resume', { do: 'resume', node }] : ['Pause', { do: 'pause', node }], ['Kill', { do: 'kill', node }]];
