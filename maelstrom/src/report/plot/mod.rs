@@ -9,6 +9,7 @@ mod scale;
 pub(super) mod spans;
 mod text;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use eddy_harness::cluster::trace::{self, FaultInterval};
@@ -171,10 +172,11 @@ impl<'a> Plot<'a> {
         svg.finish()
     }
 
-    fn fault_kinds(&self) -> Vec<&str> {
-        let mut kinds = Vec::from_iter(self.faults.iter().map(|fault| &*fault.name));
-        kinds.dedup();
-        kinds
+    /// Returns the first fault with each label.
+    fn fault_kinds(&self) -> Vec<&FaultInterval> {
+        let mut seen = BTreeSet::new();
+        let faults = self.faults.iter();
+        faults.filter(|fault| seen.insert(fault.label())).collect()
     }
 
     fn legend(&self) -> Vec<(Symbol, String)> {
@@ -193,7 +195,7 @@ impl<'a> Plot<'a> {
         let faults = self
             .fault_kinds()
             .into_iter()
-            .map(|kind| entry(swatch, Some(fault_color(kind)), kind));
+            .map(|kind| entry(swatch, Some(fault_color(&kind.name)), kind.label()));
         let layers = self.layers.iter().filter_map(|layer| match layer {
             Layer::Points(series) | Layer::Curve { series, .. } => {
                 Some(entry(series.shape(), Some(series.color), &series.name))

@@ -178,19 +178,19 @@ impl Painter<'_> {
 
     /// Shades the fault intervals. Each kind of fault has its own horizontal strip, so that simultaneous faults do not
     /// hide each other.
-    pub(super) fn shade_faults(&mut self, faults: &[FaultInterval], kinds: &[&str]) {
+    pub(super) fn shade_faults(&mut self, faults: &[FaultInterval], kinds: &[&FaultInterval]) {
         let height = (self.area.bottom - self.area.top) / kinds.len() as f64;
         for fault in faults {
-            let name = &fault.name;
+            let name = fault.label();
             let place = &fault.place;
-            let strip = kinds.iter().position(|kind| kind == name);
+            let strip = kinds.iter().position(|kind| kind.label() == name);
             let top = self.area.top + height * strip.unwrap_or_default() as f64;
             let from = fault.from.as_secs_f64();
             let to = fault.to.as_secs_f64();
             let [left, right] = [from, to].map(|at| self.x_pixel(at));
             let corner = (right.max(left + 1.0), top + height);
             let rect = self.svg.rect("fault", (left, top), corner);
-            rect.with("fill", fault_color(name))
+            rect.with("fill", fault_color(&fault.name))
                 .close_with_children(|svg| {
                     svg.add_tooltip(&format!("{name} {from:.2} to {to:.2} s\n{place}"));
                 });

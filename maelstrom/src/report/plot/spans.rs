@@ -61,7 +61,7 @@ pub(in crate::report) fn draw(
         let rect = svg.rect("fault", (from, top), (to, bottom));
         rect.with("fill", fault_color(&fault.name))
             .close_with_children(|svg| {
-                svg.add_tooltip(&format!("{}\n{}", fault.name, fault.place))
+                svg.add_tooltip(&format!("{}\n{}", fault.label(), fault.place))
             });
     }
     for (index, (name, spans)) in names.iter().zip(spans_by_row.values()).enumerate() {
