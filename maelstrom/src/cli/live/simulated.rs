@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Error, Result};
 
-use super::used_values::{added_requests, find_reuse, without_request};
+use super::used_values::{added_requests, find_reuse, require_distinct, without_request};
 use crate::live::{RunParameters, RunRequest, ShownRun, serve_simulation};
 use crate::run::perform_run;
 use crate::seed::Seed;
@@ -50,8 +50,9 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             let mut commands = requested_commands.clone();
             let mut omitted = Vec::new();
             loop {
-                let shown = simulate(&spec_with_parameters(spec, parameters), seed_of(parameters))?;
                 let requests = added_requests(&commands, &first_commands);
+                require_distinct(&spec.workload, &requests)?;
+                let shown = simulate(&spec_with_parameters(spec, parameters), seed_of(parameters))?;
                 let Some(reuse) = find_reuse(&spec.workload, &requests, shown.run.history()) else {
                     previous_commands = requested_commands;
                     return Ok(ShownRun { omitted, ..shown });

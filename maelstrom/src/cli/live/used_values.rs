@@ -11,6 +11,22 @@ use crate::workload::AnyWorkload;
 /// A request's node and body.
 pub(super) type Request = (String, Json);
 
+/// Checks that no two of the `requests` have the same value.
+///
+/// # Errors
+///
+/// Returns an error that names the value.
+pub(super) fn require_distinct(workload: &AnyWorkload, requests: &[Request]) -> Result<()> {
+    let mut used = UsedValues::new(workload);
+    for (node, body) in requests {
+        if let Some(entry) = used.entry_for(node, body) {
+            used.require_new(&entry).map_err(Error::msg)?;
+            used.record(&entry);
+        }
+    }
+    Ok(())
+}
+
 /// Returns the earliest of the `requests` that was not the first in the `history` to use its values.
 pub(super) fn find_reuse(
     workload: &AnyWorkload,

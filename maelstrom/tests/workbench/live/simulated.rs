@@ -111,6 +111,17 @@ fn accepted_request_is_left_out_once_the_load_reaches_its_value_first() {
         "did not run: the run already uses the value 0",
     );
     send(&mut page, "message", "4242", "broadcast_ok");
+    // An earlier request with another body may not take the value away.
+    let refusal = page.evaluate(
+        r#"fetch('question').then((response) => response.json()).then(({ revision, question }) => {
+            question.commands += '\n{"at":0,"do":"request","node":"n0","body":{"type":"broadcast","message":4242,"extra":1}}';
+            return fetch('run', { method: 'POST', body: JSON.stringify({ revision, question }) });
+        }).then((response) => response.json())"#,
+    );
+    assert_eq!(
+        refusal["answer"]["error"],
+        "the run already uses the value 4242, and each request needs a new value"
+    );
     cluster.interrupt();
     let console = cluster.wait_for_exit();
     assert!(

@@ -263,6 +263,7 @@ export class Steering {
     this.answer = answer;
     // The crash is the run's last event, and the history has no entry for it.
     if (crashed) recording.add({ faults: [{ name: 'crash', from: recording.end, to: recording.end + 1, nodes: [crashed], place: crashed }] });
+    if (crashed && this.player.clock.now > recording.end) this.player.playback.seek(recording.end);
     const ended = by('ended');
     by('wrong').hidden = true;
     const name = crashed ? `${crashed} crashed` : run.findings[0]?.anomaly;
