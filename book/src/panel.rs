@@ -35,7 +35,7 @@ pub(crate) fn metrics(run: &Run, request: &ResolvedRequest) -> Vec<PanelMetric> 
     let values = without_misleading_latencies(measured).values;
     let has_faults = !request.faults.is_empty()
         || !request.commands.is_empty()
-        || request.added.effects().contains(&true);
+        || request.added.report().added_effects.contains(&true);
     let latencies = Latencies::of_workload(&*request.challenge.workload, has_faults)
         .max(Latencies::of_run(&values));
     let has_never_seen_writes = values.contains_key(&never_seen_count());

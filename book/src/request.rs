@@ -2,6 +2,7 @@
 //! and fills in its defaults.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use eddy_harness::check::Availability;
 use eddy_harness::nemesis::Faults;
@@ -65,6 +66,10 @@ pub struct RunRequest {
     /// More commands, in the same format. Unlike `commands`, they [change only what follows them](Additions).
     #[serde(default)]
     pub added: String,
+    /// The time in microseconds up to which operations and faults are generated, within the limit of `seconds`. A request
+    /// that changes the commands of an earlier run takes it from that run's response, so that both have the same load.
+    #[serde(default)]
+    pub load_end: Option<u64>,
     /// The faults to inject at random times, such as `partition`. The names are the same as for `eddy test --nemesis`.
     #[serde(default)]
     pub faults: Vec<String>,
@@ -169,7 +174,7 @@ impl RunRequest {
             seed: self.seed.unwrap_or(1),
             setting,
             commands: commands.map_err(|problem| format!("commands, {problem}"))?,
-            added: Additions::new(added),
+            added: Additions::new(added, self.load_end.map(Duration::from_micros)),
             faults: self.faults.clone(),
             concurrency: self
                 .concurrency

@@ -50,8 +50,17 @@ pub struct RunResponse {
     /// The run's metrics, as `eddy test` names and formats them.
     panel: Vec<PanelMetric>,
     /// Whether each of the request's added commands had an effect, in the order of their times. The list lacks those
-    /// that came after the start of the final reads.
+    /// that came after the start of the final reads, or after the run was aborted.
     pub effects: Vec<bool>,
+    /// The same for the request's `commands`. Those that hold or drop a message count as due at time 0.
+    command_effects: Vec<bool>,
+    /// The time in microseconds at which the run stopped generating operations and faults. It is `None` if the run was
+    /// aborted before that.
+    load_end: Option<u64>,
+    /// The time in microseconds at which the history ends.
+    end: u64,
+    /// Whether the run was aborted.
+    aborted: bool,
     /// Whether each fault of the recording was still in force when the run ended. The recording cannot tell, because it
     /// ends such a fault with the history.
     unrepaired: Vec<bool>,
@@ -128,6 +137,7 @@ impl RunResponse {
             (json!(columns), bodies.collect())
         });
         let (columns, bodies) = recording.unwrap_or_default();
+        let report = request.added.report();
         RunResponse {
             panel: panel::metrics(run, &request),
             challenge: request.challenge.name.to_owned(),
@@ -138,7 +148,11 @@ impl RunResponse {
             explanation: describe_abort(run).or_else(|| run.results().explanation()),
             story: anomaly_explanation.map(AnomalyExplanation::from),
             figures: metrics(run, &table),
-            effects: request.added.effects(),
+            effects: report.added_effects.clone(),
+            command_effects: report.command_effects.clone(),
+            load_end: report.load_end.map(|end| end.as_micros() as u64),
+            end: run.history().end().as_micros() as u64,
+            aborted: run.failure().is_some(),
             unrepaired: fault_intervals(run.history())
                 .iter()
                 .map(|fault| fault.repair.is_none())

@@ -26,7 +26,7 @@ use serde_json::Value as Json;
 use crate::cluster::service;
 use crate::tools::limits::MILLISECONDS;
 
-pub use additions::Additions;
+pub use additions::{Additions, SteeringReport};
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{InteractiveSteering, IssuedCommand, Response, Steering};
 

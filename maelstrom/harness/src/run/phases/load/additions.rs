@@ -14,7 +14,7 @@ use crate::run::runner::{Runner, earliest};
 const WATCH_TIME: Duration = Duration::from_secs(6);
 
 pub(in crate::run::phases) struct AddedCommands {
-    additions: Additions,
+    pub(super) additions: Additions,
     executor: Commands,
     /// The time until which the effect of the latest addition is watched.
     pub watched_until: Duration,
@@ -42,7 +42,8 @@ impl AddedCommands {
     ) -> Result<()> {
         while let Some(issued) = self.additions.schedule.next(runner.now()) {
             let has_effect = self.executor.handle(runner, nemesis, issued)?;
-            self.additions.effects.borrow_mut().push(has_effect);
+            let mut report = self.additions.report.borrow_mut();
+            report.added_effects.push(has_effect);
             if has_effect {
                 self.watched_until = runner.now() + WATCH_TIME;
             }

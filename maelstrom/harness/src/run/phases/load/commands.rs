@@ -12,7 +12,9 @@ use super::manual_request;
 use super::message_control::{LinkPosition, MessageAction, MessageControl};
 use crate::cluster::generator::{Generator, TimeScaled};
 use crate::cluster::nemesis::Nemesis;
-use crate::cluster::steering::{Command, IssuedCommand, MessageName, Response, Steering};
+use crate::cluster::steering::{
+    Command, IssuedCommand, MessageName, Response, Steering, SteeringReport,
+};
 use crate::run::observer::Event;
 use crate::run::phases::Plan;
 use crate::run::runner::Runner;
@@ -45,6 +47,8 @@ pub(in crate::run::phases) struct Commands {
     must_match: bool,
     /// Whether a `Stop` command has ended the load phase.
     pub(super) is_stopped: bool,
+    /// Receives the effects of the source's commands.
+    report: Rc<RefCell<SteeringReport>>,
 }
 
 impl Commands {
@@ -61,6 +65,7 @@ impl Commands {
             expected_types: BTreeMap::new(),
             must_match: plan.checks_convergence && !runner.host.is_real_time(),
             is_stopped: false,
+            report: plan.additions.report.clone(),
         })
     }
 
@@ -184,7 +189,8 @@ impl Commands {
             let Some(issued) = source.next(runner.now()) else {
                 return Ok(source.next_at());
             };
-            self.handle(runner, nemesis, issued)?;
+            let has_effect = self.handle(runner, nemesis, issued)?;
+            self.report.borrow_mut().command_effects.push(has_effect);
         }
         Ok(None)
     }

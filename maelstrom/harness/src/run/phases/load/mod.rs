@@ -116,6 +116,7 @@ struct Load<'p> {
 impl Load<'_> {
     async fn run(&mut self, runner: &mut Runner<'_>, start: Duration) -> Result<()> {
         self.run_until_time_limit(runner, start).await?;
+        self.added.additions.report.borrow_mut().load_end = Some(runner.now());
         self.faults.attacks.stop(runner)?;
         // The generator sees the pending operations complete, because the final reads may depend on their results.
         loop {
@@ -139,7 +140,10 @@ impl Load<'_> {
     ) -> Result<()> {
         let time_limit = runner.settings.time_limit;
         let mut cutoff = start + time_limit;
-        while runner.now() < cutoff {
+        let fixed_end = self.added.additions.load_end;
+        // The run that ended at that time may have generated an operation or a fault in its last instant.
+        let past_fixed_end = fixed_end.map(|end| end + Duration::from_micros(1));
+        while runner.now() < cutoff && past_fixed_end.is_none_or(|end| runner.now() < end) {
             runner.process_due_events()?;
             let mut next_command_at = None;
             if let Some(commands) = &mut self.commands {
@@ -171,15 +175,21 @@ impl Load<'_> {
             // Like Maelstrom, end the phase early if nothing else is due before the time limit.
             let is_nothing_due = next_operation_at.is_some_and(|at| at >= cutoff)
                 && next_event_at.is_some_and(|at| at >= cutoff);
-            if is_nothing_due && self.may_end_early() {
+            if is_nothing_due
+                && self.may_end_early()
+                && fixed_end.is_none_or(|end| runner.now() >= end)
+            {
                 break;
             }
             runner.observers.notify(Event::Progress {
                 elapsed: runner.now().saturating_sub(start),
                 total: time_limit,
             });
-            self.wait_for_event(runner, earliest([next_event_at, Some(cutoff)]))
-                .await?;
+            self.wait_for_event(
+                runner,
+                earliest([next_event_at, Some(cutoff), past_fixed_end]),
+            )
+            .await?;
         }
         Ok(())
     }
