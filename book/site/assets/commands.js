@@ -15,6 +15,8 @@ import { parseCommands } from './edits.js';
 const DRAGGED_MS = 150;
 /** Values given by hand begin here: the book's longest load has 30,000 operations, whose values stay below. */
 const FIRST_NEW = 100_001;
+/** With more rows of markers, the cluster and the verdict do not fit on a phone together. The list has every command. */
+const MARK_ROWS_MAX = 3;
 
 export class Commands {
   /**
@@ -47,7 +49,7 @@ export class Commands {
    * @param {import('./stage.js').Stage} stage
    */
   mark(stage) {
-    this.marks = new Marks(by('marks'), stage.span, (commands, isFinal) => this.drag(commands, isFinal), (at) => stage.seek(at * 1e6));
+    this.marks = new Marks(by('marks'), stage.span, (commands, isFinal) => this.drag(commands, isFinal), (at) => stage.seek(at * 1e6), MARK_ROWS_MAX);
     stage.onSpan = () => this.drawMarks();
   }
 

@@ -69,16 +69,23 @@ for (const screen of SCREENS) {
       ));
   }
 
-  // Eleven commands within seconds make this timeline the tallest.
-  test(`at ${screen.width} px, a shared link opens at its verdict, and no marker covers another`, () =>
-    withPage(
-      'challenges/pn-counter/index.html?run=merge&step=simple',
-      async (page) => {
-        await assertVerdictInView(page, '#verdict > p');
-        assert.deepEqual(await page.evaluate(() => inside.clusterFaults()), []);
-      },
-      screen,
-    ));
+  // Eleven or more commands within seconds make these timelines the most crowded.
+  for (const run of ['pn-counter/index.html?run=merge&step=simple', 'broadcast/index.html?run=kill']) {
+    test(`at ${screen.width} px, ${run} opens at its cluster and verdict, and no marker covers another`, () =>
+      withPage(
+        `challenges/${run}`,
+        async (page) => {
+          await assertVerdictInView(page, '#verdict > p');
+          assert.deepEqual(await page.evaluate(() => inside.clusterFaults()), []);
+          const { y } = await page.locator('#cluster').boundingBox();
+          assert.ok(y >= 0, `the cluster starts at ${y} px`);
+          const omitted = Number(await page.locator('#marks').getAttribute('data-omitted'));
+          const shown = await page.locator('#marks button:visible').count();
+          assert.equal(await page.locator('#commands button:visible').count(), shown + omitted);
+        },
+        screen,
+      ));
+  }
 
   test(`at ${screen.width} px, a shared link with an anchor shows both its heading and its verdict`, () =>
     withPage(

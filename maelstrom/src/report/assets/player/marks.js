@@ -19,18 +19,23 @@ export class Marks {
    * @param {Span} span
    * @param {(commands: Command[], isFinal: boolean) => void} onChange
    * @param {(at: number) => void} onSelect
+   * @param {number} [rowsMax]  Markers that need more rows are hidden, and counted in the host's `data-omitted`. The page
+   *   must then offer another way to remove a command.
    */
-  constructor(host, span, onChange, onSelect) {
+  constructor(host, span, onChange, onSelect, rowsMax = Infinity) {
     this.host = host;
     this.span = span;
     this.onChange = onChange;
     this.onSelect = onSelect;
+    this.rowsMax = rowsMax;
     /** @type {Command[]} */
     this.commands = [];
     /** The command of each marker. @type {Map<HTMLElement, Command>} */
     this.marks = new Map();
     /** The command that is being dragged. @type {Command | null} */
     this.dragged = null;
+    /** The marker that was dragged or focused last. Hiding it would end the drag or lose the focus. @type {Element | undefined} */
+    this.held = undefined;
     /** The width for which the markers were placed, in pixels. */
     this.width = 0;
     // Placing changes the height, which an observer must not do in its own callback.
@@ -51,14 +56,16 @@ export class Marks {
       this.marks.set(element('span', { className: 'command automatic', textContent: `${nameOf(command)} (automatic)` }), command);
     }
     this.host.replaceChildren(...this.marks.keys());
+    this.held = this.host.children[focused];
     this.place();
-    /** @type {HTMLElement | undefined} */ (this.host.children[focused])?.focus();
+    /** @type {HTMLElement | undefined} */ (this.held)?.focus();
   }
 
   /** Positions each marker at its command's time, in the first row where it overlaps no other. */
   place() {
     /** The right edge of the last marker in each row, in pixels. @type {number[]} */
     const ends = [];
+    let omitted = 0;
     const width = (this.width = this.host.clientWidth);
     for (const [mark, command] of [...this.marks].sort(([, a], [, b]) => a.at - b.at)) {
       const place = this.span.place(command.at * 1e6);
@@ -72,11 +79,18 @@ export class Marks {
       const left = place * width - (isBefore ? mark.offsetWidth : 0);
       const free = ends.findIndex((end) => end + GAP <= left);
       const row = free >= 0 ? free : ends.length;
+      mark.hidden = row >= this.rowsMax && mark !== this.held;
+      if (mark.hidden) {
+        omitted++;
+        continue;
+      }
       ends[row] = left + mark.offsetWidth;
       mark.style.left = `${(100 * place).toFixed(3)}%`;
       mark.style.top = `${row * ROW}rem`;
     }
     this.host.style.height = `${Math.max(1, ends.length) * ROW}rem`;
+    if (omitted) this.host.dataset.omitted = `${omitted}`;
+    else delete this.host.dataset.omitted;
   }
 
   /** @param {Command} command */
@@ -87,7 +101,7 @@ export class Marks {
     let grip = 0;
     mark.onpointerdown = (event) => {
       mark.setPointerCapture(event.pointerId);
-      [begun, moved, this.dragged] = [event.clientX, false, command];
+      [begun, moved, this.dragged, this.held] = [event.clientX, false, command, mark];
       const { left, width } = this.host.getBoundingClientRect();
       grip = event.clientX - left - this.span.place(command.at * 1e6) * width;
     };
