@@ -17,7 +17,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 
 /**
  * A request; see `request.rs`.
- * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, added?: string,
+ * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, added?: string, load_end?: number | null,
  *   faults?: string[], concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean,
  *   network?: 'maelstrom' | 'independent', shrunk?: string }} Question
  */
@@ -46,6 +46,10 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @property {{ name: string, value: number }[]} figures
  * @property {PanelMetric[]} panel
  * @property {boolean[]} effects  whether each added command had an effect
+ * @property {boolean[]} command_effects  whether each of the scenario's commands had an effect
+ * @property {number | null} load_end  the time in microseconds at which the generated load ended
+ * @property {number} end  the time in microseconds at which the history ends
+ * @property {boolean} aborted
  * @property {boolean[]} unrepaired  whether each fault of `run` was still in force at the end
  * @property {import('../../../maelstrom/src/report/assets/player/load.js').RunData} run
  * @property {string[]} bodies

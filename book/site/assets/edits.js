@@ -15,6 +15,12 @@
  * @property {Map<Command, string>} ignored  the commands without effect, with the reason
  * @property {Command[]} repairs  the restarts and other repairs that the simulator made without a command
  * @property {number} until  the time in seconds to which the run continues because of a command, or 0
+ * @property {number} originalEnd  the end of the run without the changes in microseconds, or Infinity if this is that run
+ */
+
+/**
+ * What is needed of the *originals*, the runs of scenarios without changes, by request.
+ * @typedef {Map<string, Pick<Answer, 'load_end' | 'end' | 'command_effects'>>} Originals
  */
 
 /** @typedef {Answer & { edit: Edit }} EditedAnswer */
@@ -23,6 +29,8 @@
 const WATCH_SECONDS = 6;
 /** The latest time of an added command, in seconds, as in `request.rs`. */
 const ADDED_AT_MAX = 180;
+
+const AFTER_FINAL_READS = 'the run ends with the final reads, which had begun';
 
 /** The command that starts each fault, and those that end it. The first of those is what the simulator does by itself. */
 const FAULTS = [
@@ -47,56 +55,87 @@ export function parseCommands(lines = '') {
 }
 
 /**
- * Runs a scenario with other commands than its own.
+ * Runs a scenario with other commands than its own. The generated load and faults end when they do in the original.
  *
- * Even a command without effect makes the simulator wait for it, so the run is repeated without such commands.
+ * Even an added command without effect makes the simulator wait for it, so the run is repeated without such commands.
  * @param {(question: Question) => Promise<Answer>} ask
  * @param {Question} scenario
  * @param {Command[]} commands
+ * @param {Originals} [originals]  saves running the original again for each change
  * @returns {Promise<EditedAnswer>}
  */
-export async function runEdited(ask, scenario, commands) {
-  const { question, added: all, hasRemoved } = difference(scenario, commands);
+export async function runEdited(ask, scenario, commands, originals = new Map()) {
+  const { own, added: all } = difference(scenario, commands);
+  const kept = own.filter((command) => command !== undefined);
+  const hasRemoved = kept.length < own.length;
   /** @type {Edit['ignored']} */
   const ignored = new Map();
   for (const command of all) {
     if (command.at > ADDED_AT_MAX) ignored.set(command, `a run takes commands for at most ${ADDED_AT_MAX} s`);
   }
+  const key = JSON.stringify({ ...scenario, brief: undefined });
   for (;;) {
     const added = all.filter((command) => !ignored.has(command));
-    const answer = await ask(added.length ? { ...question, added: linesOf(added) } : question);
     /** @type {Edit} */
-    const edit = { isEffective: hasRemoved || added.length > 0, ignored, repairs: [], until: 0 };
+    const edit = { isEffective: hasRemoved || added.length > 0, ignored, repairs: [], until: 0, originalEnd: Infinity };
+    const original = originals.get(key);
+    if (!edit.isEffective || !original) {
+      const answer = await ask(edit.isEffective ? { ...scenario, brief: true } : scenario);
+      if (answer.error !== undefined) return { ...answer, edit };
+      const { load_end, command_effects } = answer;
+      originals.set(key, { load_end, command_effects, end: endOf(answer, edit) });
+      if (!edit.isEffective) return withEnding(answer, edit, kept);
+      continue;
+    }
+    const answer = await ask({
+      ...scenario,
+      commands: linesOf(kept),
+      added: linesOf(added),
+      load_end: original.load_end,
+    });
     if (answer.error !== undefined) return { ...answer, edit };
-    if (added.every((_, i) => answer.effects[i])) {
-      if (added.length) edit.until = added[added.length - 1].at + WATCH_SECONDS;
-      const executed = commands.filter((command) => !ignored.has(command));
-      return withEnding(answer, edit, executed, Math.max(edit.until, hasRemoved ? answer.setting.seconds : 0));
+    /** @type {(command: Command, effect: boolean | undefined) => void} */
+    const note = (command, effect) => {
+      if (effect === undefined) ignored.set(command, answer.aborted ? 'the run was aborted' : AFTER_FINAL_READS);
+      else if (!effect) ignored.set(command, whyNoEffect(command));
+    };
+    for (const [i, command] of added.entries()) note(command, answer.effects[i]);
+    if (added.some((command) => ignored.has(command))) continue;
+    for (const [i, command] of kept.entries()) {
+      if (original.command_effects[own.indexOf(command)]) note(command, answer.command_effects[i]);
     }
-    for (const [i, command] of added.entries()) {
-      if (answer.effects[i] === undefined) ignored.set(command, 'the run ends with the final reads, which had begun');
-      else if (!answer.effects[i]) ignored.set(command, whyNoEffect(command));
-    }
+    if (added.length && !answer.aborted) edit.until = added[added.length - 1].at + WATCH_SECONDS;
+    edit.originalEnd = original.end;
+    return withEnding(answer, edit, [...kept, ...added]);
   }
 }
 
 /**
- * Returns the scenario without the commands that the reader has removed, and the commands that they have added, in the
- * order of their times. A moved command counts as both.
+ * Sorts `commands` into the scenario's own and the added ones, each in the order in which the simulator executes them.
+ * `own` has `undefined` in place of a command that the reader has removed. A moved command is removed and added.
  * @param {Question} scenario
  * @param {Command[]} commands
  */
 function difference(scenario, commands) {
-  const own = parseCommands(scenario.commands);
+  /** @param {Command} command */
+  const dueAt = (command) => (['hold', 'drop'].includes(command.do) ? 0 : command.at);
   const added = [...commands].sort((a, b) => a.at - b.at);
-  const kept = own.filter((command) => {
-    const index = added.findIndex((other) => JSON.stringify(other) === JSON.stringify(command));
-    return index >= 0 && added.splice(index, 1).length > 0;
-  });
-  if (kept.length === own.length) return { question: scenario, added, hasRemoved: false };
-  // The load ends early once nothing more is due. Without `stop`, it could end before the command that was removed.
-  const stop = { at: (scenario.seconds ?? 0) - 0.001, do: 'stop' };
-  return { question: { ...scenario, commands: linesOf([...kept, stop]) }, added, hasRemoved: true };
+  const own = parseCommands(scenario.commands)
+    .sort((a, b) => dueAt(a) - dueAt(b))
+    .map((command) => {
+      const index = added.findIndex((other) => JSON.stringify(other) === JSON.stringify(command));
+      return index < 0 ? undefined : added.splice(index, 1)[0];
+    });
+  return { own, added };
+}
+
+/**
+ * Returns how long the simulator has run, in microseconds. The history does not cover idle time at the end.
+ * @param {Answer} answer
+ * @param {Edit} edit
+ */
+function endOf({ end, load_end }, { until }) {
+  return Math.max(end, load_end ?? 0, Math.round(until * 1e6));
 }
 
 /** @param {Command[]} commands */
@@ -111,7 +150,7 @@ function whyNoEffect({ do: what, node }) {
     cut: 'those links were already cut',
     heal: 'no command had broken the network at that time',
     kill: `${node} was already down`,
-    restart: `${node} was running`,
+    restart: `${node} was not down`,
     pause: `${node} was already paused or down`,
     resume: `${node} was not paused`,
     request: `${node} was down`,
@@ -127,16 +166,16 @@ function whyNoEffect({ do: what, node }) {
  * @param {Answer} answer
  * @param {Edit} edit
  * @param {Command[]} commands
- * @param {number} seconds  how long the simulator has run at least, even if it recorded no operation
  * @returns {EditedAnswer}
  */
-function withEnding(answer, edit, commands, seconds) {
+function withEnding(answer, edit, commands) {
   const { run } = answer;
   // A brief answer has no recording.
   if (!run) return { ...answer, edit };
+  const executed = commands.filter((command) => !edit.ignored.has(command));
   /** @type {(fault: Fault, kinds: string[], time: number) => boolean} */
   const isOrdered = ({ nodes }, kinds, time) =>
-    commands.some(
+    executed.some(
       ({ at, do: what, node }) =>
         kinds.includes(what) && Math.abs(at * 1e6 - time) < 1000 && (!node || nodes.includes(node)),
     );
@@ -152,7 +191,7 @@ function withEnding(answer, edit, commands, seconds) {
   });
   return {
     ...answer,
-    run: { ...run, faults, end: Math.max(run.end, Math.round(seconds * 1e6)) },
+    run: { ...run, faults, end: endOf(answer, edit) },
     edit: { ...edit, repairs: [...repairs.values()].sort((a, b) => a.at - b.at) },
   };
 }

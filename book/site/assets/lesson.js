@@ -65,6 +65,8 @@ export class Lesson {
   constructor(about, clusters, challenge, onStep) {
     this.about = about;
     this.runs = new Runs(clusters);
+    /** @type {import('./edits.js').Originals} */
+    this.originals = new Map();
     this.challenge = challenge;
     this.onStep = onStep;
     /** The steps on offer. A further page has only those that its text runs. */
@@ -220,7 +222,12 @@ export class Lesson {
     // While a command is dragged, requests arrive faster than they can be simulated. Only the latest one runs.
     await this.runs.idle;
     if (number !== this.requestCount) return;
-    const answer = await runEdited((question) => this.runs.recorded(question), request, this.scene.commands.list);
+    const answer = await runEdited(
+      (question) => this.runs.recorded(question),
+      request,
+      this.scene.commands.list,
+      this.originals,
+    );
     if (number !== this.requestCount) return;
     by('stage').classList.remove('pending');
     if (answer.error === undefined) this.show(answer, rewinds);
@@ -268,10 +275,9 @@ export class Lesson {
     const current = this.loadOf(answer);
     if (this.shown && (rewinds || this.shown.step !== current.step)) this.change = { before: this.shown, now: current };
     this.shown = current;
-    // The notes join the verdict's headline, which is in view after a run even if the summary is not.
+    // The note joins the verdict's headline, which is in view after a run even if the summary is not.
     const headline = by('verdict').firstElementChild;
     if (this.change?.now.key === current.key) headline?.append(...changeNote(this.change.before, current));
-    headline?.append(...extensionNote(setting.seconds, edit.until));
     if (isScripted(setting))
       by('verdict').append(element('div', { className: 'quiet' }, element('small', {}, SCRIPTED)));
     by('advice').replaceChildren(...this.advice(answer));
@@ -334,7 +340,12 @@ export class Lesson {
    * @param {string} step
    */
   summary(step) {
-    return runEdited((question) => this.runs.summary(question), { ...this.request(), step }, this.scene.commands.list);
+    return runEdited(
+      (question) => this.runs.summary(question),
+      { ...this.request(), step },
+      this.scene.commands.list,
+      this.originals,
+    );
   }
 
   /**
@@ -408,17 +419,6 @@ function changeNote(before, now) {
   const discarded = before.isEdited && !now.isEdited ? ' Your changes to the commands were discarded.' : '';
   const change = `${discarded} Before: ${before.description}. Now: ${now.description}.`;
   return [element('small', {}, element('b', {}, 'The load has changed.'), change)];
-}
-
-/**
- * Returns a note that a command has made a run last longer than its load, if it has.
- * @param {number} seconds  the length of the load
- * @param {number} until  the time in seconds to which the run continues because of a command
- */
-function extensionNote(seconds, until) {
-  if (until <= seconds) return [];
-  const reason = ` to show the effect of your last command until ${until.toFixed(1)} s. The load was not. The extra time alone can change the verdict.`;
-  return [element('small', {}, element('b', {}, 'The run was extended'), reason)];
 }
 
 /**

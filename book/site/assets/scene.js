@@ -1,6 +1,6 @@
 // A run on its page: the cluster in motion, what the reader does to it, the verdict, and the events as text.
 
-import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
+import { by, element } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 import { Commands } from './commands.js';
 import { Stage } from './stage.js';
 import { showVerdict, writeEvents } from './verdict.js';
@@ -44,8 +44,20 @@ export class Scene {
       else button.removeAttribute('aria-current');
     }
     showVerdict(answer, name, (time) => stage.seek(time), cited);
+    by('verdict').firstElementChild?.append(...extensionNote(answer));
     const events = /** @type {HTMLDetailsElement} */ (by('events'));
     events.ontoggle = () => events.open && writeEvents(stage.recording);
     if (events.open) writeEvents(stage.recording);
   }
+}
+
+/**
+ * Returns a note that the reader's changes have made a run longer, if they have.
+ * @param {Answer} answer
+ */
+function extensionNote({ run, edit }) {
+  const [before, now] = [edit.originalEnd, run.end].map((time) => (time / 1e6).toFixed(1));
+  if (Number(now) <= Number(before)) return [];
+  const text = ` from ${before} s to ${now} s, but its load was not. The metrics include the extra time, which alone can change the verdict.`;
+  return [element('small', {}, element('b', {}, 'The run was extended'), text)];
 }

@@ -50,6 +50,8 @@ export class Workshop {
     this.shown = this.official();
     /** The number of the current job. Changing it cancels the job. */
     this.job = 0;
+    /** The code that ran last, and its runs without commands. @type {{ source: string, originals: import('../edits.js').Originals }} */
+    this.known = { source: '', originals: new Map() };
     this.listen();
     this.choose(this.testNamed(location.hash.slice(1)) ?? this.testNamed(load(`part.${about.challenge}`)) ?? this.test);
   }
@@ -208,6 +210,8 @@ export class Workshop {
     const source = this.editor.text;
     if (!this.checkSyntax()) return;
     this.say({ outcome: 'running', headline });
+    if (source !== this.known.source) this.known = { source, originals: new Map() };
+    const { originals } = this.known;
     /** @param {Question} question */
     const ask = async (question) => {
       const answer = await this.clusters.ask(question, question.own ? source : undefined);
@@ -215,7 +219,7 @@ export class Workshop {
       return answer;
     };
     try {
-      const result = await work((question) => runEdited(ask, question, this.scene.commands.list));
+      const result = await work((question) => runEdited(ask, question, this.scene.commands.list, originals));
       this.say(result);
       by('result').classList.toggle('outdated', source !== this.editor.text);
     } catch (error) {

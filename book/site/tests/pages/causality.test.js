@@ -101,17 +101,20 @@ function assertSamePast(before, after, at, change) {
 }
 
 /**
- * Requires that only the reader's requests follow the load until the final reads, which wait for 10 s of quiet.
- * @param {Answer} answer
+ * Requires that the load ends when the original's did, and that only the reader's commands follow it until the final
+ * reads, which wait for 10 s of quiet.
+ * @param {Answer} original
+ * @param {Answer} edited
  * @param {Command[]} added
  */
-function assertLoadEnds({ run: data, setting, edit }, added) {
-  const times = recordingOf(data).operations.map(({ invoked }) => invoked / 1e6);
-  // The time limit counts from the first generated operation.
-  const end = setting.seconds + (setting.rate > 0 ? times[0] : 0);
-  const quietFrom = Math.max(edit.until, times.findLast((at) => at <= end) ?? 0);
-  const later = times.filter((at) => at > end && at < quietFrom + RECOVERY_SECONDS - 0.001);
-  const generated = later.filter((at) => !added.some((command) => command.do === 'request' && command.at === at));
+function assertLoadEnds({ load_end: end }, { run: data, load_end, edit }, added) {
+  // A load that still has work at that time stops in the next microsecond.
+  assert.ok(Math.abs(load_end - end) <= 1, `the load ends at ${load_end} µs instead of ${end} µs`);
+  const { operations, faults } = recordingOf(data);
+  const finalReadsAt = Math.max(edit.until * 1e6, end) + RECOVERY_SECONDS * 1e6;
+  const generated = [...operations.map(({ invoked }) => invoked), ...faults.map(({ from }) => from)]
+    .filter((time) => time > end && time < finalReadsAt - 1000)
+    .filter((time) => !added.some(({ at }) => Math.abs(at * 1e6 - time) < 1000));
   assert.deepEqual(generated, [], 'the load was extended');
 }
 
@@ -122,7 +125,8 @@ function assertLoadEnds({ run: data, setting, edit }, added) {
 async function checkScenario(scenario, body) {
   const own = parseCommands(scenario.commands);
   const known = ask(scenario);
-  const original = await runEdited(() => known, scenario, own);
+  const originals = new Map();
+  const original = await runEdited(() => known, scenario, own, originals);
   const { seconds, nodes: count } = original.setting;
   const nodes = Array.from({ length: count }, (_, i) => `n${i}`);
   const [early, late, after] = [0.75, seconds - 0.25, seconds + 1.25];
@@ -133,9 +137,12 @@ async function checkScenario(scenario, body) {
     do: isPaused(nodes.at(-1)) ? 'restart' : 'resume',
     node: nodes.at(-1),
   }));
+  const breaksNetwork = ({ do: what }) => ['cut', 'lose', 'delay', 'duplicate'].includes(what);
+  if (!own.some((command) => breaksNetwork(command) && command.at <= early))
+    idle.splice(1, 0, { at: early, do: 'heal' });
   // The scenario's run is known, and any other needs no recording: it must not be the one that the page shows.
   const askAgain = (question) => (isDeepStrictEqual(question, scenario) ? known : ask({ ...question, brief: true }));
-  const unchanged = await runEdited(askAgain, scenario, [...own, ...idle]);
+  const unchanged = await runEdited(askAgain, scenario, [...own, ...idle], originals);
   assert.deepEqual([...unchanged.edit.ignored.keys()], idle);
   assert.deepEqual({ ...unchanged, edit: unchanged.edit.repairs }, { ...original, edit: original.edit.repairs });
 
@@ -153,9 +160,9 @@ async function checkScenario(scenario, body) {
     ]),
   ]) {
     const [{ at, do: what }] = added;
-    const edited = await runEdited(ask, scenario, [...own, ...added]);
+    const edited = await runEdited(ask, scenario, [...own, ...added], originals);
     assertSamePast(original, edited, at, what);
-    assertLoadEnds(edited, added);
+    assertLoadEnds(original, edited, added);
     const wasCut = at === early && own.some((command) => command.do === 'cut' && command.at <= at);
     assert.ok(
       edited.edit.isEffective || wasCut,
@@ -165,13 +172,12 @@ async function checkScenario(scenario, body) {
 
   if (own.length === 0) return;
   const last = own.toSorted((a, b) => a.at - b.at).at(-1);
-  const shortened = await runEdited(
-    ask,
-    scenario,
-    own.filter((command) => command !== last),
-  );
-  assertSamePast(original, shortened, last.at, `removing ${last.do}`);
-  assertLoadEnds(shortened, []);
+  const others = own.filter((command) => command !== last);
+  for (const added of [[], [{ ...last, at: last.at + 0.001 }]]) {
+    const edited = await runEdited(ask, scenario, [...others, ...added], originals);
+    assertSamePast(original, edited, last.at, `${added.length ? 'moving' : 'removing'} ${last.do}`);
+    assertLoadEnds(original, edited, added);
+  }
 }
 
 for (const challenge of lessons()) {

@@ -74,6 +74,50 @@ test('a command without effect changes nothing in a shrunk run of the adversary,
     }
   }));
 
+test('a load that ended early is not extended by a command, and a longer run says so', () =>
+  withPage('challenges/lin-kv/index.html?run=figure-8', async (page) => {
+    await page.locator('html[data-shown]').waitFor();
+    const before = await eventsOf(page);
+    await press(page, page.locator('[data-do=kill]'));
+    const requests = (await eventsOf(page)).filter(({ text }) => /c\d+: /.test(text));
+    assert.ok(requests.at(-1).at <= before.at(-1).at, requests.at(-1).text);
+
+    await press(page, page.locator('#commands button'));
+    await page.locator('#bar').press('End');
+    await press(page, page.locator('[data-do=pause]'));
+    assert.match(await page.locator('#verdict').innerText(), /extended from 7\.1 s to 13\.1 s.* metrics include/);
+  }));
+
+test("a scenario's own command is struck out while it has no effect", () =>
+  withPage('challenges/lin-kv/index.html?run=amnesia', async (page) => {
+    await press(page, page.locator('#commands li', { hasText: 'kill n0' }).locator('button'));
+    assert.match(await page.locator('#commands .ignored').innerText(), /restart n0/);
+    assert.match(await page.locator('#effects').innerText(), /restart n0” had no effect: n0 was not down/);
+    assert.doesNotMatch(await page.locator('#verdict').innerText(), /extended/);
+
+    await page.locator('#bar').press('Home');
+    await page.locator('#node').selectOption('n0');
+    await press(page, page.locator('[data-do=kill]'));
+    assert.doesNotMatch(await page.locator('#effects').innerText(), /restart n0/);
+    assert.match(await page.locator('#effects').innerText(), /to n0” had no effect: n0 was down/);
+  }));
+
+test('a restart of a paused node does not call it running', () =>
+  withPage('challenges/echo/index.html?run=pause', async (page) => {
+    await page.locator('html[data-shown]').waitFor();
+    await page.locator('#marks button', { hasText: 'echo' }).click();
+    await press(page, page.locator('[data-do=restart]'));
+    assert.match(await page.locator('#effects').innerText(), /restart n0” had no effect: n0 was not down/);
+  }));
+
+test('a command that an aborted run did not reach says so', () =>
+  withPage('challenges/broadcast/own.html#3c', async (page) => {
+    await pressInEditor(page, 'Run');
+    await page.locator('#bar').press('End');
+    await page.locator('[data-do=kill]').click();
+    assert.match(await page.locator('#effects', { hasText: 'had no effect' }).innerText(), /the run was aborted/);
+  }));
+
 test('a command after the final reads leaves them as they were, and says so', () =>
   withPage(COUNTER, async (page) => {
     const before = await resultOf(page);

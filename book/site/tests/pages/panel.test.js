@@ -121,7 +121,7 @@ test('a command says so if it extends the run', () =>
     await page.locator('#bar').click({ position: { x: (4.9 / 5.5) * width, y: height / 2 } });
     await page.locator('#node').selectOption('n0');
     await press(page, page.locator('[data-do=kill]'));
-    assert.match(await page.locator('#verdict').innerText(), /run was extended .* until 10\.9 s\. The load was not/);
+    assert.match(await page.locator('#verdict').innerText(), /run was extended from 1\d\.\d s to 20\.9 s/);
     await press(page, page.locator('#commands button'));
     assert.doesNotMatch(await page.locator('#verdict').innerText(), /extended/);
   }));
