@@ -136,7 +136,9 @@ export class Commands {
 
   /** @param {Omit<Command, 'at'>} command */
   add(command) {
-    this.list.push({ at: Number(this.now().toFixed(3)), ...command });
+    const added = { at: Number(this.now().toFixed(3)), ...command };
+    if (this.marks) this.marks.held = added;
+    this.list.push(added);
     this.list.sort((a, b) => a.at - b.at);
     this.changed();
   }

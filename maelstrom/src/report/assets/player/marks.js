@@ -34,7 +34,7 @@ export class Marks {
     this.marks = new Map();
     /** The command that is being dragged. @type {Command | null} */
     this.dragged = null;
-    /** The marker that was dragged or focused last. Hiding it would end the drag or lose the focus. @type {Element | undefined} */
+    /** The command that the user is working on. Its marker may take an extra row. @type {Command | undefined} */
     this.held = undefined;
     /** The width for which the markers were placed, in pixels. */
     this.width = 0;
@@ -56,9 +56,9 @@ export class Marks {
       this.marks.set(element('span', { className: 'command automatic', textContent: `${nameOf(command)} (automatic)` }), command);
     }
     this.host.replaceChildren(...this.marks.keys());
-    this.held = this.host.children[focused];
+    this.held = commands[focused] ?? this.held;
     this.place();
-    /** @type {HTMLElement | undefined} */ (this.held)?.focus();
+    /** @type {HTMLElement | undefined} */ (this.host.children[focused])?.focus();
   }
 
   /** Positions each marker at its command's time, in the first row where it overlaps no other. */
@@ -79,7 +79,7 @@ export class Marks {
       const left = place * width - (isBefore ? mark.offsetWidth : 0);
       const free = ends.findIndex((end) => end + GAP <= left);
       const row = free >= 0 ? free : ends.length;
-      mark.hidden = row >= this.rowsMax && mark !== this.held;
+      mark.hidden = row >= this.rowsMax && command !== this.held;
       if (mark.hidden) {
         omitted++;
         continue;
@@ -101,7 +101,7 @@ export class Marks {
     let grip = 0;
     mark.onpointerdown = (event) => {
       mark.setPointerCapture(event.pointerId);
-      [begun, moved, this.dragged, this.held] = [event.clientX, false, command, mark];
+      [begun, moved, this.dragged, this.held] = [event.clientX, false, command, command];
       const { left, width } = this.host.getBoundingClientRect();
       grip = event.clientX - left - this.span.place(command.at * 1e6) * width;
     };
@@ -110,7 +110,8 @@ export class Marks {
       moved = true;
       const { left, width } = this.host.getBoundingClientRect();
       const time = this.span.time(Math.min(1, Math.max(0, (event.clientX - grip - left) / width)));
-      this.marks.set(mark, this.move(this.dragged, Math.max(0, time / 1e6), false));
+      this.held = this.move(this.dragged, Math.max(0, time / 1e6), false);
+      this.marks.set(mark, this.held);
     };
     mark.onpointerup = mark.onpointercancel = () => {
       const { dragged } = this;
