@@ -80,7 +80,7 @@ fn comparison_covers_options_metrics_latencies_and_verdicts() {
     );
     let page = comparison.to_page();
     assert!(
-        page.contains("<td class=\"n\">0.667 ") && page.contains("/b/index.html\""),
+        page.contains("<td class=\"n\">0.667 ") && !page.contains("<a href"),
         "{page}"
     );
     assert_eq!(comparison.to_json()["options that differ"][0]["a"], "5");
