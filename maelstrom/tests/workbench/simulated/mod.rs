@@ -401,11 +401,14 @@ fn verdict_of_live_cluster_depends_on_partition_time_and_is_reproducible() {
     let options = "--simulate -w g-set --bin ./node --node-count 2 --time-limit 3 --seed 1 -- once";
     // The test controls this cluster over HTTP, and requests one run for each partition time.
     let cluster = Cluster::start(&eddy, options);
-    let verdict_with_partition_at = |at: f64| {
+    let mut revision = json!(0);
+    let mut verdict_with_partition_at = |at: f64| {
         let cut = json!({ "at": at, "do": "cut", "groups": [["n0"], ["n1"]] });
-        let (_, response) =
-            cluster.post("run", &json!({ "commands": cut.to_string(), "seconds": 3 }));
-        response["verdict"].clone()
+        let question = json!({ "commands": cut.to_string(), "seconds": 3 });
+        let request = json!({ "revision": revision, "question": question });
+        let (_, response) = cluster.post("run", &request);
+        revision = response["revision"].clone();
+        response["answer"]["verdict"].clone()
     };
     // The run lasts 3 s. A partition at the very end is harmless, but a partition at the start keeps values from
     // reaching the other node.
