@@ -35,8 +35,9 @@ export class VerdictView {
   /** Brings the verdict of the first run into view, without losing the place in the text that the address names. */
   open() {
     const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType('navigation'));
-    // After a reload, the browser restores the reader's place.
-    const isLinkToRun = /[?&](run|step)=/.test(location.search) && !location.hash && navigation?.type === 'navigate';
+    // After a reload or Back, the browser restores the reader's place.
+    const isRestored = ['reload', 'back_forward'].includes(navigation?.type);
+    const isLinkToRun = /[?&](run|step)=/.test(location.search) && !location.hash && !isRestored;
     if (this.isSideBySide) {
       // The panel starts below the navigation, so its end is off the screen. `scrollIntoView` would move the text too.
       const overhang = (this.headline?.getBoundingClientRect().bottom ?? 0) + MARGIN - innerHeight;

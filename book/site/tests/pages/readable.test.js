@@ -34,7 +34,12 @@ function verdictInView(selector) {
  */
 async function assertVerdictInView(page, selector = '#verdict > p, #outcome') {
   const [step] = (await page.locator('html[data-shown]').getAttribute('data-shown')).split(' ');
-  assert.match((await page.evaluate(verdictInView, selector)) ?? 'not in view', new RegExp(`^(in)?valid ${step}: `));
+  const text = await page.evaluate(verdictInView, selector);
+  const place = await page
+    .locator('#verdict > p')
+    .first()
+    .evaluate((verdict) => `at ${verdict.getBoundingClientRect().top} px after scrolling ${scrollY} px`);
+  assert.match(text ?? `not in view, but ${place}`, new RegExp(`^(in)?valid ${step}: `));
 }
 
 /** Scrolls each table to its end, and returns the rows whose name or last cell cannot be seen then. Runs in a page. */
