@@ -45,8 +45,11 @@ test('a kill after the load leaves the load and the past as they were, and its r
   withPage(COUNTER, async (page) => {
     await page.locator('#verdict .invalid').waitFor();
     await page.locator('#bar').press('Home');
-    // The timeline shows 5.5 s, and each key moves by a tenth of that.
-    for (let i = 0; i < 12; i++) await page.locator('#bar').press('PageUp');
+    await timeOf(page);
+    // The timeline shows 5.5 s, and each key moves by a tenth of that, even if all come within one frame.
+    await page.locator('#bar').evaluate((bar) => {
+      for (let i = 0; i < 12; i++) bar.dispatchEvent(new KeyboardEvent('keydown', { key: 'PageUp' }));
+    });
     const now = await timeOf(page);
     const before = await eventsOf(page);
     await press(page, page.locator('[data-do=kill]'));

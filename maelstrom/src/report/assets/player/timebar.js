@@ -255,7 +255,9 @@ export class TimeBar {
       if (goal === undefined) return;
       event.preventDefault();
       event.stopPropagation();
-      this.onSeek(Math.min(last, Math.max(first, goal)));
+      // The next key may come before the next frame, and must start from here.
+      this.show(Math.min(last, Math.max(first, goal)));
+      this.onSeek(this.now);
     });
   }
 }
