@@ -53,9 +53,8 @@ impl Drop for Server {
     }
 }
 
-#[test]
-fn page_of_a_maelstrom_run_has_its_explanation() {
-    let eddy = Eddy::new();
+/// Serves a run that Maelstrom stored, and that lost values, as `broadcast/1`.
+pub(crate) fn serve_maelstrom_run(eddy: &Eddy) -> Server {
     let run = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/stored/maelstrom/broadcast-no-retry"
@@ -63,7 +62,13 @@ fn page_of_a_maelstrom_run_has_its_explanation() {
     let script = format!(
         r#"mkdir store/broadcast && cp -R '{run}' store/broadcast/1 && exec "$0" serve --port 0"#
     );
-    let server = Server::start(&eddy, &script);
+    Server::start(eddy, &script)
+}
+
+#[test]
+fn page_of_a_maelstrom_run_has_its_explanation() {
+    let eddy = Eddy::new();
+    let server = serve_maelstrom_run(&eddy);
     let mut connection = server.connect();
     let request = "GET /broadcast/1/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     connection.write_all(request.as_bytes()).unwrap();

@@ -109,7 +109,8 @@ impl<'a> Plot<'a> {
         faults: &'a [FaultInterval],
     ) -> Plot<'a> {
         let time = Scale::linear(end.as_secs_f64().max(0.001));
-        let (x, y) = (("time (s)".to_owned(), time), (y_label.to_owned(), y_scale));
+        let x = ("time (s)".to_owned(), time);
+        let y = (y_label.to_owned(), y_scale);
         Plot {
             faults,
             ..Plot::with_axes(title, x, y)
@@ -181,12 +182,11 @@ impl<'a> Plot<'a> {
 
     fn legend(&self) -> Vec<(Symbol, String)> {
         let entry = |(class, shape): (&str, &str), color, name: &str| {
-            let (class, shape) = (class.to_owned(), shape.to_owned());
             (
                 Symbol {
-                    class,
+                    class: class.to_owned(),
                     color,
-                    shape,
+                    shape: shape.to_owned(),
                 },
                 name.to_owned(),
             )

@@ -116,7 +116,8 @@ impl Painter<'_> {
     /// Draws the arrow of an event. It links to the event's operation on the timeline page, if there is one.
     fn mark_event(&mut self, mark: &Mark) {
         let at = mark.at.as_secs_f64();
-        let (x, y) = (px(self.x_pixel(at)), px(self.area.top + 6.5));
+        let x = px(self.x_pixel(at));
+        let y = px(self.area.top + 6.5);
         let draw = |svg: &mut Svg| {
             let path = svg.element("path").with("class", "moment");
             path.with("d", format_args!("M{x} {y}{EVENT_MARKER}"))

@@ -8,12 +8,15 @@ use super::{LONG_NAME, assert_readable, count_visible, links, open_file, texts};
 use crate::comparing::can_simulate;
 use crate::live::Browser;
 use crate::processes::Eddy;
-use crate::serve::Server;
+use crate::serve::{Server, serve_maelstrom_run};
 
 #[test]
 #[ignore = "needs a browser and ptrace"]
 fn list_and_run_say_whether_a_test_is_solved() {
-    let Some(mut browser) = Browser::open().filter(|_| can_simulate()) else {
+    if !can_simulate() {
+        return;
+    }
+    let Some(mut browser) = Browser::open() else {
         return;
     };
     let eddy = Eddy::new();
@@ -82,7 +85,10 @@ fn list_and_run_say_whether_a_test_is_solved() {
 #[test]
 #[ignore = "needs a browser and ptrace"]
 fn filter_tells_apart_the_tests_that_share_a_run() {
-    let Some(mut browser) = Browser::open().filter(|_| can_simulate()) else {
+    if !can_simulate() {
+        return;
+    }
+    let Some(mut browser) = Browser::open() else {
         return;
     };
     let eddy = Eddy::new();
@@ -121,14 +127,7 @@ fn run_that_maelstrom_stored_is_listed_and_explained() {
         return;
     };
     let eddy = Eddy::new();
-    let run = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/stored/maelstrom/broadcast-no-retry"
-    );
-    let script = format!(
-        r#"mkdir store/broadcast && cp -R '{run}' store/broadcast/1 && exec "$0" serve --port 0"#
-    );
-    let server = Server::start(&eddy, &script);
+    let server = serve_maelstrom_run(&eddy);
     browser.leave_page(|browser| browser.navigate(&format!("http://{}/", server.address)));
     browser.wait_until_ready();
     assert_eq!(

@@ -39,7 +39,10 @@ fn ranking_with_all_steps_is_readable_and_has_no_flat_panel() {
 #[test]
 #[ignore = "needs a browser and ptrace"]
 fn ranking_of_equal_programs_with_long_names_is_readable_and_can_be_shared() {
-    let Some(mut browser) = Browser::open().filter(|_| can_simulate()) else {
+    if !can_simulate() {
+        return;
+    }
+    let Some(mut browser) = Browser::open() else {
         return;
     };
     let dir = create_test_directory();
@@ -81,7 +84,10 @@ fn ranking_of_equal_programs_with_long_names_is_readable_and_can_be_shared() {
 #[test]
 #[ignore = "needs a browser, Python and ptrace"]
 fn comparison_is_readable_has_no_links_and_omits_equal_metrics() {
-    let Some(mut browser) = Browser::open().filter(|_| can_simulate()) else {
+    if !can_simulate() {
+        return;
+    }
+    let Some(mut browser) = Browser::open() else {
         return;
     };
     let dir = create_test_directory();
