@@ -35,6 +35,6 @@ fn every_challenge_tests_its_claims_and_every_row_has_a_challenge() {
     assert_eq!(
         names,
         listed_challenges(),
-        "the challenges (left) differ from the rows in challenges/README.md (right)"
+        "the challenges (left) differ from the rows in docs/guarantees.md (right)"
     );
 }

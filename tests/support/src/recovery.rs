@@ -1,4 +1,4 @@
-//! The recovery bounds that `challenges/README.md` states, and their test.
+//! The recovery bounds that `docs/guarantees.md` states, and their test.
 //!
 //! Each bound adds up the protocol's timeouts, and rounds the sum up generously. If a seed exceeds a bound, look for a bug
 //! or for a timeout that the sum lacks. Don't adjust the bound to the seed.

@@ -1,4 +1,4 @@
-//! Tests that the cluster recovers from outages within the time bounds that `challenges/README.md` states.
+//! Tests that the cluster recovers from outages within the time bounds that `docs/guarantees.md` states.
 
 use broadcast::{Pace, Strategy};
 use eddy_harness::simulation::{Load, Simulation};

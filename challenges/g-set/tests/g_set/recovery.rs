@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `challenges/README.md` documents the time bounds.
+//! Tests recovery from outages. `docs/guarantees.md` documents the time bounds.
 
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;

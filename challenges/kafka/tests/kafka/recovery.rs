@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `challenges/README.md` states how long recovery may take.
+//! Tests recovery from outages. `docs/guarantees.md` states how long recovery may take.
 
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, ms, secs};

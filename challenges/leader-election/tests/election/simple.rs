@@ -1,4 +1,4 @@
-//! Tests the simple solution, `src/simple.rs`, beyond the table of faults in `challenges/README.md`.
+//! Tests the simple solution, `src/simple.rs`, beyond the table of faults in `docs/guarantees.md`.
 
 use std::collections::BTreeSet;
 

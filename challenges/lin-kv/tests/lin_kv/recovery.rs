@@ -1,5 +1,5 @@
 //! Tests recovery from lost disks and from outages. An outage test injects a fault, such as a crash or a partition,
-//! into an idle cluster. `challenges/README.md` documents the bounds on recovery time.
+//! into an idle cluster. `docs/guarantees.md` documents the bounds on recovery time.
 
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;

@@ -1,4 +1,4 @@
-//! Tests recovery from disk loss and from outages, such as crashes and partitions. `challenges/README.md` states the
+//! Tests recovery from disk loss and from outages, such as crashes and partitions. `docs/guarantees.md` states the
 //! bounds on recovery time.
 
 use eddy_harness::nemesis::{Fault, Kill, Target};

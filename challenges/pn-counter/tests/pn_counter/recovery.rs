@@ -1,4 +1,4 @@
-//! Tests that the cluster recovers from outages within the time bounds that `challenges/README.md` documents.
+//! Tests that the cluster recovers from outages within the time bounds that `docs/guarantees.md` documents.
 
 use eddy_harness::simulation::{Load, Outage, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;

@@ -1,5 +1,5 @@
 //! Tests recovery from lost disks and from *outages*. An outage is a fault such as a crash or a partition. It is
-//! injected while the cluster is idle. `challenges/README.md` documents the bounds on recovery time.
+//! injected while the cluster is idle. `docs/guarantees.md` documents the bounds on recovery time.
 
 use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;

@@ -1,4 +1,4 @@
-//! Tests the claims that `challenges/README.md` makes about the solutions, within the limits that they state.
+//! Tests the claims that `docs/guarantees.md` makes about the solutions, within the limits that they state.
 
 use eddy_harness::workload;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `challenges/README.md` states the bounds on recovery time.
+//! Tests recovery from outages. `docs/guarantees.md` states the bounds on recovery time.
 
 use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;

@@ -24,7 +24,7 @@ type WorkloadOptions = &'static [(&'static str, &'static str)];
 
 /// A challenge's programs, and the limits of its solutions.
 pub struct Challenge {
-    /// The name of the package, which the tables in `challenges/README.md` use too.
+    /// The name of the package, which the tables in `docs/guarantees.md` use too.
     pub name: &'static str,
     pub workload: AnyWorkload,
     /// The values of `--strategy`. They must include `simple` and `hardened`.

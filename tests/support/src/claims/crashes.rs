@@ -1,4 +1,4 @@
-//! Checks each number in the table of crashes in `challenges/README.md` with the search of `eddy test --crashes`.
+//! Checks each number in the table of crashes in `docs/guarantees.md` with the search of `eddy test --crashes`.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -1,4 +1,4 @@
-//! Simulates each cell of the table of delivery times in `challenges/README.md`.
+//! Simulates each cell of the table of delivery times in `docs/guarantees.md`.
 //!
 //! A node that replies from its own memory serves every request, even if it never hears from another node. These checks
 //! therefore write at one healthy node while a fault lasts, and then read at all others.

@@ -1,4 +1,4 @@
-//! Simulates each cell of the table of slow and half-connected nodes in `challenges/README.md`.
+//! Simulates each cell of the table of slow and half-connected nodes in `docs/guarantees.md`.
 
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;

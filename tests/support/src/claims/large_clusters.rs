@@ -1,4 +1,4 @@
-//! Tests the recovery bounds of `challenges/README.md` in clusters that are larger than those of a challenge's
+//! Tests the recovery bounds of `docs/guarantees.md` in clusters that are larger than those of a challenge's
 //! `recovery.rs`.
 
 use eddy_harness::simulation::Simulation;

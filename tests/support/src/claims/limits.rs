@@ -9,7 +9,7 @@ use eddy_harness::net::{Distribution, Latency};
 use eddy_harness::simulation::{Run, ms, secs};
 
 /// How long a solution may take to serve after its start or a change of the partition. This is stricter than the bounds
-/// in `challenges/README.md`.
+/// in `docs/guarantees.md`.
 const RECOVERY_TIME: Duration = secs(5);
 
 /// The anomaly that a checker reports if too few operations succeeded to check anything.

@@ -2,7 +2,7 @@
 //!
 //! A challenge's `claims.rs` describes its solutions and their limits in a [`Challenge`], and calls
 //! [`claim_tests!`](crate::claim_tests). The faults that the solutions tolerate come from the tables in
-//! `challenges/README.md`. The checks also send odd requests, and damage replies.
+//! `docs/guarantees.md`. The checks also send odd requests, and damage replies.
 
 pub mod backlog;
 pub mod broken_replies;
@@ -145,7 +145,7 @@ macro_rules! claim_tests {
     };
 }
 
-// `challenges/README.md` states the conditions of these tests. Keep it up to date with them.
+// `docs/guarantees.md` states the conditions of these tests. Keep it up to date with them.
 
 /// The highest mean latency. The tests of Maelstrom's options cover slow networks.
 const MAX_LATENCY: Duration = ms(20);

@@ -1,4 +1,4 @@
-//! Reads the tables in `challenges/README.md`, and compares the tolerated faults with the solutions' headers.
+//! Reads the tables in `docs/guarantees.md`, and compares the tolerated faults with the solutions' headers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -109,15 +109,16 @@ pub(super) fn only_row(challenge: &Challenge, headings: &str) -> Vec<String> {
     assert_eq!(
         rows.len(),
         1,
-        "{} needs one row in challenges/README.md, under {headings}",
+        "{} needs one row in docs/guarantees.md, under {headings}",
         challenge.name
     );
     rows.remove(0)
 }
 
-/// Returns the cells of each row of the table in `challenges/README.md` that starts with the line `headings`.
+/// Returns the cells of each row of the table in `docs/guarantees.md` that starts with the line `headings`.
 fn cells_under(headings: &str) -> Vec<Vec<String>> {
-    let page = fs::read_to_string(challenges().join("README.md")).expect("the page exists");
+    let page =
+        fs::read_to_string(repository().join("docs/guarantees.md")).expect("the page exists");
     let (_, table) = page
         .split_once(headings)
         .expect("the table has these columns");
@@ -155,8 +156,8 @@ pub(super) fn tolerated_faults(challenge: &Challenge) -> BTreeMap<Fault, Service
     faults
 }
 
-fn challenges() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../challenges")
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
 /// Returns the faults that follow "tolerates" or "survives" in a sentence of a source file's header.
@@ -182,10 +183,10 @@ fn claimed_faults(source: &str) -> BTreeSet<Fault> {
 }
 
 pub fn header_matches_the_table_of_faults(challenge: &Challenge) {
-    let path = challenges().join(challenge.name).join("src/simple.rs");
+    let path = repository().join(format!("challenges/{}/src/simple.rs", challenge.name));
     assert_eq!(
         claimed_faults(&fs::read_to_string(&path).unwrap()),
         tolerated_faults(challenge).into_keys().collect(),
-        "what {path:?} \"tolerates\" (left) differs from its row in challenges/README.md (right)"
+        "what {path:?} \"tolerates\" (left) differs from its row in docs/guarantees.md (right)"
     );
 }
