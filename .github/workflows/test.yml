@@ -20,7 +20,7 @@ jobs:
       # Stages that share a build share a job.
       matrix:
         stages: >-
-          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests examples sim"]') }}
+          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "readme", "test book-module slow-tests examples sim"]') }}
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.100.1-bookworm", options: --privileged --init --shm-size 2g }
@@ -51,7 +51,7 @@ jobs:
       - run: npm ci --prefix maelstrom/src/report/assets
       - run: npm ci --prefix book --ignore-scripts
       # The tests that need Linux are skipped here, and listed.
-      - run: scripts/verify ${{ inputs.release && '--release' || 'lint first-command test slow-tests' }}
+      - run: scripts/verify ${{ inputs.release && '--release' || 'lint readme test slow-tests' }}
   # The simulator has registers, system calls and machine code for each architecture.
   simulation-on-arm64:
     runs-on: ubuntu-24.04-arm

@@ -21,7 +21,7 @@ fn root() -> &'static Path {
 /// Returns the command that installs Eddy. There is no release to download while the address is a placeholder.
 fn install_command(repository: &str) -> String {
     let command = if repository.contains(".invalid/") {
-        "cargo install --locked --path maelstrom    # in a clone of this repository".to_owned()
+        "cargo install --locked --path maelstrom".to_owned()
     } else {
         format!("curl -fsSL {repository}/releases/latest/download/install.sh | sh")
     };
@@ -50,6 +50,7 @@ fn regenerated(document: &str) -> String {
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
             "first-command" => tables::first_command(),
+            "agreement" => tables::agreement(),
             "node" => example_node(),
             "simulated" => tables::simulated(),
             "maelstrom-origins" => tables::maelstrom_origins(),

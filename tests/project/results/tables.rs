@@ -146,6 +146,13 @@ impl Row {
         })
     }
 
+    /// Like `find`, but panics if the result has not been measured.
+    fn expect<'a>(rows: &'a [Row], suite: &str, is_simple: bool) -> &'a Row {
+        Row::find(rows, suite, is_simple).unwrap_or_else(|| {
+            panic!("{suite} has no result: see \"Updating the results\" in MAINTAINING.md")
+        })
+    }
+
     fn solution(&self) -> String {
         match &self.suite().args {
             _ if self.is_simple => "our `simple`".to_owned(),
@@ -194,7 +201,10 @@ impl Row {
     }
 }
 
-/// Returns an excerpt of the table of `make test-broadcast`.
+/// The metrics on which Fly.io sets limits.
+const LIMITED_COLUMNS: [Column; 3] = [MESSAGES, STABLE_MEDIAN, STABLE_MAX];
+
+/// Returns the rows of 3d and 3e from the table of `make test-broadcast`.
 pub(super) fn first_command() -> String {
     let rows = Row::all_in(SIMULATED);
     let line = |label: &str, [simple, hardened]: [[String; 3]; 2], result: &str| {
@@ -207,43 +217,53 @@ pub(super) fn first_command() -> String {
         );
         text.trim_end().to_owned() + "\n"
     };
-    let row_of = |suite: &str, is_simple: bool| {
-        Row::find(&rows, suite, is_simple)
-            .unwrap_or_else(|| panic!("{suite} has no result: run scripts/measure-suites"))
-    };
-    let results = |label: &str, suite: &str| {
-        let cells = [true, false].map(|is_simple| {
-            let row = row_of(suite, is_simple);
-            let columns = if row.shows_stable_latency() {
-                [MESSAGES, STABLE_MEDIAN, STABLE_MAX]
-            } else {
-                [MESSAGES, CONNECTED_MEDIAN, CONNECTED_MAX]
-            };
-            columns.map(|column| row.cell(column))
-        });
-        line(label, cells, "solved")
-    };
     let headings = ["msgs/op", "median", "max"].map(str::to_owned);
-    let limits = [MESSAGES, STABLE_MEDIAN, STABLE_MAX]
-        .map(|column| limit_cell(row_of("broadcast-3d", false).suite(), column));
-    let titles = |corner: &str, title: &str| {
-        format!("{corner:<29}  simple{title:>16}    hardened{title:>16}\n")
-    };
-    [
-        "```text\n",
-        &titles("in simulation", "stable ms"),
-        &line("test", [headings.clone(), headings], "result"),
-        "...\n",
-        &results("3d  25 nodes, 100 ms per hop", "broadcast-3d"),
-        &line("    Fly.io's limit", [limits.clone(), limits], ""),
-        "...\n",
-        &titles("under faults", "connected ms"),
-        "...\n",
-        &results("broadcast-partition", "broadcast-partition"),
-        &results("broadcast-pause", "broadcast-pause"),
-        "```\n",
-    ]
-    .concat()
+    let mut text = format!(
+        "```text\n{:<29}  simple{title:>16}    hardened{title:>16}\n{}...\n",
+        "in simulation",
+        line("test", [headings.clone(), headings], "result"),
+        title = "stable ms"
+    );
+    for challenge in ["3d", "3e"] {
+        let suite = format!("broadcast-{challenge}");
+        let solutions = [true, false].map(|is_simple| Row::expect(&rows, &suite, is_simple));
+        let results = solutions.map(|row| LIMITED_COLUMNS.map(|column| row.cell(column)));
+        let [_, hardened] = solutions;
+        let limits = LIMITED_COLUMNS.map(|column| limit_cell(hardened.suite(), column));
+        let label = format!("{challenge}  25 nodes, 100 ms per hop");
+        text += &line(&label, results, "solved");
+        text += &line("    Fly.io's limit", [limits.clone(), limits], "");
+    }
+    text + "```\n"
+}
+
+/// Says how the simulated results of 3d compare with those on Maelstrom. Panics if they no longer agree.
+pub(super) fn agreement() -> String {
+    /// One run on Maelstrom differs from the next by up to a tenth, because its share of broadcasts is random.
+    const TOLERANCE: f64 = 0.15;
+
+    let simulated = Row::all_in(SIMULATED);
+    let real = Row::all_in(MAELSTROM);
+    for is_simple in [true, false] {
+        for (heading, name) in LIMITED_COLUMNS {
+            let metric = |rows| {
+                Row::expect(rows, "broadcast-3d", is_simple)
+                    .result
+                    .metric(name)
+            };
+            let ratio = metric(&simulated) / metric(&real);
+            assert!(
+                (ratio - 1.0).abs() <= TOLERANCE,
+                "in simulation, the {heading} of 3d is {ratio:.2} times that on Maelstrom"
+            );
+        }
+    }
+    let hardened = Row::expect(&real, "broadcast-3d", false);
+    let [messages, median, max] = LIMITED_COLUMNS.map(|column| hardened.cell(column));
+    format!(
+        "These simulated results agree with [Maelstrom's](docs/performance.md#on-maelstrom), where `hardened` needed \
+        {messages} msgs/op in 3d, at a median of {median} ms and a maximum of {max} ms.\n"
+    )
 }
 
 fn limit_cell(suite: &Suite, column: Column) -> String {
@@ -258,10 +278,7 @@ fn header(labels: &[&'static str], columns: &[Column]) -> Vec<&'static str> {
 /// Returns the table of one challenge on Maelstrom: Fly.io's limits for `suites`, our solutions, and the published results.
 fn on_maelstrom(suites: &[&str], columns: &[Column]) -> String {
     let all_rows = Row::all_in(MAELSTROM);
-    let row_of = |suite: &str, is_simple: bool| {
-        Row::find(&all_rows, suite, is_simple)
-            .unwrap_or_else(|| panic!("{suite} has no result: run scripts/measure-maelstrom"))
-    };
+    let row_of = |suite: &str, is_simple: bool| Row::expect(&all_rows, suite, is_simple);
     let hardened_rows = suites.iter().map(|name| row_of(name, false));
     let mut lines = Vec::new();
     let mut add_line = |label: String, cell: &dyn Fn(Column) -> String| {
