@@ -29,7 +29,7 @@ pub enum Strategy {
     Tree,
     /// Collect values for 200 ms and send them as a batch.
     Batches,
-    /// The simple solution: a star, with batches and piggybacked acknowledgements.
+    /// The simple solution: a star, with batches and piggybacked acknowledgements. A crash loses the node's values.
     Simple,
     /// Add a journal to the simple solution, and store each new value before replying. All nodes may crash.
     Durable,
@@ -45,7 +45,8 @@ pub enum Strategy {
     Successor,
     /// Survive restarts, and gossip with the other leaves while the hub does not answer in time.
     Failover,
-    /// The hardened solution: a star that keeps a given latency, and gossip while the hub does not answer in time.
+    /// The hardened solution: a star that delivers within a given latency, and gossip while the hub does not answer in
+    /// time. Each node keeps its values on disk, so all nodes may crash.
     #[value(alias = "rounds")]
     Hardened,
 }

@@ -17,9 +17,10 @@ pub enum Strategy {
     Once,
     /// Retry each element until it is acknowledged.
     Retry,
-    /// The simple solution: gossip the whole set periodically.
+    /// The simple solution: gossip the whole set periodically. A crash loses the elements that no peer has.
     Simple,
     /// The hardened solution: gossip in periodic rounds, but send only the elements that the receiver lacks.
+    /// Each node keeps its elements on disk, so all nodes may crash.
     #[value(alias = "rounds")]
     Hardened,
 }

@@ -19,7 +19,7 @@ pub enum Strategy {
     Majority,
     /// The simple solution: a lease, without a disk.
     Simple,
-    /// The hardened solution: a majority grants the leader a lease.
+    /// The hardened solution: a lease that takes fewer messages, with terms and votes on disk.
     #[value(alias = "lease")]
     Hardened,
 }

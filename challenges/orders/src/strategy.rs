@@ -30,6 +30,7 @@ pub enum Strategy {
     /// The hardened solution without two-phase commit. Wrong: an order can be partly filled.
     Parts,
     /// The hardened solution: each shard reserves its products, and an order needs all of its reservations.
+    /// Raft replicates each shard, and keeps it on disk.
     #[value(alias = "sharded")]
     Hardened,
 }

@@ -20,8 +20,10 @@ pub enum Strategy {
     /// Each node gossips the total of its own deltas. Wrong: a restart resets that total.
     Totals,
     /// The simple solution: each node gossips all totals, and starts a new total of its own after a restart.
+    /// A crash loses the adds that no peer has.
     Simple,
     /// The hardened solution: gossip in periodic batches (rounds), and send only the totals that the receiver lacks.
+    /// Each node keeps the totals on disk, so all nodes may crash.
     #[value(alias = "rounds")]
     Hardened,
 }

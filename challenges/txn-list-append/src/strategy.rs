@@ -18,7 +18,7 @@ pub enum Strategy {
     Tree,
     /// The simple solution: commit batches of transactions to the tree, and cache its leaves.
     Simple,
-    /// The hardened solution: replicate a log of transactions with Raft.
+    /// The hardened solution: replicate a log of transactions with Raft, and keep it on disk.
     #[value(alias = "raft")]
     Hardened,
 }

@@ -25,11 +25,11 @@ pub enum Strategy {
     Counters,
     /// Take timestamps from the wall clock, so that the last write wins.
     Clocks,
-    /// The simple solution: the last write wins, and writes are replicated in batches.
+    /// The simple solution: the last write wins, and writes are replicated in batches. A crash loses the node's data.
     Simple,
     /// Add a journal to the simple solution, and store each write before replying. All nodes may crash.
     Durable,
-    /// The hardened solution: write each transaction to disk, and replicate periodically.
+    /// The hardened solution: write each transaction to disk, and replicate periodically. All nodes may crash.
     #[value(alias = "rounds")]
     Hardened,
 }
