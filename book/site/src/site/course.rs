@@ -120,7 +120,7 @@ pub(super) fn render_index(cards: &[Card], links: &Links) -> Html {
                 "The lessons solve Fly.io's Gossip Glomers challenges and every other Maelstrom workload in Rust. You can "
                 a href=(links.readme) { "run the solutions yourself" } ", "
                 a href=(links.runtime) { "build their runtime" } ", or write your own solutions in JavaScript without installing anything. The "
-                a href=(links.glossary) { "glossary" } " defines every term."
+                a href=(links.glossary) { "glossary" } " defines their terms."
             }
         }
         section.course {
