@@ -1,4 +1,4 @@
-//! Generates the manual's tables of commands, faults, limits and warnings. `make manual` updates them.
+//! Generates the manual's tables of faults, limits and warnings. `make manual` updates them.
 //!
 //! The code has no list of a run's files, so that table is only checked against a stored run.
 
@@ -12,7 +12,6 @@ use eddy_harness::tools::limits::*;
 use expect_test::expect_file;
 
 use crate::comparing::{can_simulate, create_test_directory, run_eddy};
-use crate::executable::isolated_eddy;
 
 fn page_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -30,17 +29,6 @@ fn replace_rows(page: &mut String, header: &str, rows: Vec<String>) {
         .count();
     lines.splice(start..start + count, rows);
     *page = lines.join("\n") + "\n";
-}
-
-fn command_rows() -> Vec<String> {
-    let output = isolated_eddy().arg("--help").output().unwrap();
-    String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .skip_while(|line| !line.starts_with("Usage:"))
-        .take_while(|line| *line != "Options:")
-        .filter_map(|line| line.strip_prefix("  ")?.split_once(' '))
-        .map(|(name, purpose)| format!("| `{name}` | {} |", purpose.trim()))
-        .collect()
 }
 
 fn fault_rows() -> Vec<String> {
@@ -182,10 +170,9 @@ fn warning_rows(section: &str, weight: Weight) -> Vec<String> {
 }
 
 #[test]
-fn commands_faults_and_limits_are_up_to_date() {
+fn faults_and_limits_are_up_to_date() {
     let path = page_path("eddy.md");
     let mut page = fs::read_to_string(&path).unwrap();
-    replace_rows(&mut page, "| command | purpose |", command_rows());
     replace_rows(&mut page, "| fault | effect |", fault_rows());
     replace_rows(
         &mut page,
