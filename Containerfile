@@ -3,7 +3,7 @@
 #     docker build -t glomers-seeds -f Containerfile --target seeds .
 
 # Both base images must be based on Debian, and the C library of the second must not be older than that of the first.
-ARG EDDY_RUST_IMAGE=docker.io/library/rust:1-slim-trixie
+ARG EDDY_RUST_IMAGE=docker.io/library/rust:1.100-slim-trixie
 ARG EDDY_BASE_IMAGE=docker.io/library/python:3-slim-trixie
 
 FROM ${EDDY_RUST_IMAGE} AS build

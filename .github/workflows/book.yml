@@ -7,12 +7,17 @@ permissions: { contents: read, pages: write, id-token: write }
 concurrency: { group: pages, cancel-in-progress: true }
 jobs:
   publish:
+    # The compiler that the tests use.
+    env: { RUSTUP_TOOLCHAIN: "1.100.1" }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: { name: github-pages, url: "${{ steps.deploy.outputs.page_url }}" }
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
       - run: rustup target add wasm32-wasip1
       - id: pages
         uses: actions/configure-pages@v6

@@ -27,8 +27,11 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target ${{ matrix.target }},wasm32-wasip1
+      # An archive contains the book, whose scripts are bundled with Node.js.
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
       - run: scripts/archive ${{ matrix.target }} archives
         env: { TAG: "${{ github.ref_type == 'tag' && github.ref_name || '' }}" }
       - name: The archive works
@@ -39,7 +42,7 @@ jobs:
       # The Intel archive is built on Apple Silicon, where the installer chooses the other one.
       - run: scripts/test-installer archives
         if: matrix.target != 'x86_64-apple-darwin'
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with: { name: "${{ matrix.target }}", path: archives/ }
   release:
     if: github.ref_type == 'tag'
@@ -47,7 +50,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with: { merge-multiple: true }
       - run: gh release create "$GITHUB_REF_NAME" --generate-notes ./*.tar.gz ./*.sha256 install.sh
         env:

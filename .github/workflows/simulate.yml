@@ -7,6 +7,8 @@ on:
   workflow_dispatch:
 permissions: { contents: read }
 concurrency: { group: "weekly-${{ github.ref }}", cancel-in-progress: true }
+# The compiler that the tests use.
+env: { RUSTUP_TOOLCHAIN: "1.100.1" }
 jobs:
   shard:
     strategy:
@@ -17,12 +19,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
       - run: >-
           make sim SEEDS=${{ matrix.campaign.seeds }} FILTER=${{ matrix.campaign.filter }}
           SHARD=${{ matrix.shard }}/16 RESULTS=${{ github.workspace }}/seeds.jsonl
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with: { name: "${{ matrix.campaign.name }}-${{ matrix.shard }}", path: seeds.jsonl }
   merge:
@@ -34,20 +37,18 @@ jobs:
         campaign: [all, adversary]
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v7
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
       - run: scripts/merge-seeds ${{ matrix.campaign }}-*/seeds.jsonl
   # These include the stage `maelstrom`, for which .ci/run installs Maelstrom.
   release-stages:
     uses: ./.github/workflows/test.yml
     with: { release: true }
   searches:
-    # The compiler that the tests use.
-    env: { RUSTUP_TOOLCHAIN: "1.100.1" }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - name: Every seed of every step gives its shipped reference result
         run: |
@@ -76,14 +77,16 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: scripts/test-container
         env: { EDDY_ENGINE: "${{ matrix.engine }}" }
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo install --locked cargo-audit
       - run: git ls-files '*Cargo.lock' | xargs -n 1 cargo audit --file
       - run: git ls-files '*/package-lock.json' | xargs -n 1 dirname | xargs -n 1 npm audit --prefix

@@ -26,15 +26,15 @@ jobs:
     container: { image: "rust:1.100.1-bookworm", options: --privileged --init --shm-size 2g }
     timeout-minutes: ${{ inputs.release && 350 || 180 }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"
       - run: rustup component add clippy rustfmt
       - uses: Swatinem/rust-cache@v2
         with: { key: "${{ matrix.stages }}" }
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with: { go-version: stable, cache: false }
       - run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
       - run: .ci/run ${{ matrix.stages }}
@@ -43,10 +43,10 @@ jobs:
     runs-on: macos-15
     timeout-minutes: ${{ inputs.release && 350 || 150 }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --target wasm32-wasip1
       - uses: Swatinem/rust-cache@v2
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci --prefix maelstrom/src/report/assets
       - run: npm ci --prefix book --ignore-scripts
@@ -54,12 +54,14 @@ jobs:
       - run: scripts/verify ${{ inputs.release && '--release' || 'lint readme test slow-tests' }}
   # The simulator has registers, system calls and machine code for each architecture.
   simulation-on-arm64:
+    env: { RUSTUP_TOOLCHAIN: "1.100.1" }
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with: { go-version: stable, cache: false }
       - run: cargo test --locked -p eddy-supervisor -- --include-ignored --skip _on_demand
       - run: cargo build --locked -p eddy --examples
