@@ -1,7 +1,6 @@
 //! The `kafka` binary. It runs the hardened solution, unless `--strategy` selects another program.
 //!
-//! Read `simple.rs` first. The hardened solution starts in `hardened/mod.rs`, which has a map of its replication,
-//! takeover and fencing.
+//! Read `simple.rs` first. `hardened/mod.rs` has a map of the hardened solution.
 
 use std::process::ExitCode;
 use std::time::Duration;

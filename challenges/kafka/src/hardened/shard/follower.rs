@@ -16,15 +16,15 @@ use std::collections::BTreeMap;
 use tokio::time::Instant;
 
 use super::{Role, Shard, is_sufficient_pair};
-use crate::hardened::journal::{CommittedEntry, Journal};
-use crate::hardened::leadership::{Leadership, Member};
-use crate::hardened::wire::{Ack, AppendEntries, Prefix};
+use crate::hardened::failover::leadership::{Leadership, Member};
+use crate::hardened::network::wire::{Ack, AppendEntries, Prefix};
+use crate::hardened::shard::journal::Journal;
 
 /// The state of a follower in one epoch.
 #[derive(Debug, Default)]
 pub(crate) struct Follower {
     /// How many entries of the journal are known to match the leader's.
-    pub(super) matched: usize,
+    pub(crate) matched: usize,
     /// What this node had of the previous leader's journal. It is compared with the new leader's first batch.
     inherited: Option<Prefix>,
     /// The batches that have overtaken an earlier one, by their start and end positions.
@@ -39,7 +39,7 @@ pub(crate) struct Follower {
 
 impl Follower {
     /// Creates the follower state for a new epoch, in which only committed entries are sure to match.
-    pub(super) fn new(journal: &Journal, inherited: Option<Prefix>) -> Self {
+    pub(crate) fn new(journal: &Journal, inherited: Option<Prefix>) -> Self {
         Self {
             matched: journal.high_water_mark(),
             inherited,
@@ -48,7 +48,7 @@ impl Follower {
     }
 
     /// Creates the follower state after a restart, in which the stored number of entries match.
-    pub(super) fn restored(matched: usize) -> Self {
+    pub(crate) fn restored(matched: usize) -> Self {
         Self {
             matched,
             ..Self::default()
@@ -73,17 +73,17 @@ impl Follower {
 }
 
 impl Shard {
-    /// Appends a batch from the leader, and returns the newly committed entries. Does nothing if this node is not a
-    /// follower. The caller must check that the sender is the leader of the current epoch.
+    /// Appends a batch from the leader, and returns how many entries it proves to be committed. Does nothing if this
+    /// node is not a follower. The caller must check that the sender is the leader of the current epoch.
     pub(crate) fn append_from_leader(
         &mut self,
         append: AppendEntries,
         me: Member,
         min_in_sync: usize,
-    ) -> Vec<CommittedEntry> {
+    ) -> usize {
         let (Role::Follower(follower), Some(leadership)) = (&mut self.role, &self.leadership)
         else {
-            return Vec::new();
+            return 0;
         };
         let journal = &mut self.journal;
         follower.owes_ack = true;
@@ -114,7 +114,7 @@ impl Shard {
                 follower.settled_version = follower.settled_version.max(Some(append.version));
             }
         }
-        journal.commit_up_to(high_water_mark.min(follower.matched))
+        high_water_mark.min(follower.matched)
     }
 }
 
@@ -149,8 +149,8 @@ fn high_water_mark_after(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hardened::journal::{Entry, Payload};
-    use crate::hardened::leadership::Incarnation;
+    use crate::hardened::failover::leadership::Incarnation;
+    use crate::hardened::shard::journal::{Entry, Payload};
 
     const LEADER: Incarnation = Incarnation { node: 0, number: 1 };
     const THIS_NODE: Incarnation = Incarnation { node: 1, number: 1 };
@@ -192,10 +192,16 @@ mod tests {
         }
     }
 
+    /// Passes a batch to the follower, and returns the number of newly committed entries.
+    fn receive(shard: &mut Shard, append: AppendEntries, min_in_sync: usize) -> usize {
+        let committed = shard.append_from_leader(append, FOLLOWER, min_in_sync);
+        shard.commit_up_to(committed, THIS_NODE).len()
+    }
+
     /// Creates a follower with a tail of four entries from the previous epoch.
     fn follower_with_old_tail() -> Shard {
         let mut shard = sole_in_sync_follower();
-        shard.append_from_leader(batch(0, 4, true), FOLLOWER, 2);
+        receive(&mut shard, batch(0, 4, true), 2);
         shard.role = Role::Follower(Follower::new(
             &shard.journal,
             Some(Prefix { epoch: 7, len: 4 }),
@@ -212,7 +218,7 @@ mod tests {
                 committed: 3,
                 ..batch(from, end, true)
             };
-            shard.append_from_leader(append, FOLLOWER, 2);
+            receive(&mut shard, append, 2);
             assert_eq!(
                 (shard.journal.len(), shard.journal.high_water_mark()),
                 (len, end)
@@ -230,8 +236,7 @@ mod tests {
                 inherited: Some(Prefix { epoch, len }),
                 ..batch(0, 0, true)
             };
-            let committed_entries = shard.append_from_leader(append, FOLLOWER, 2);
-            assert_eq!(committed_entries.len(), matched);
+            assert_eq!(receive(&mut shard, append, 2), matched);
         }
     }
 
@@ -244,37 +249,29 @@ mod tests {
         };
         append.entries[1].origin = THIS_NODE;
         let entries = append.entries.clone();
-        shard.append_from_leader(append, FOLLOWER, 2);
+        receive(&mut shard, append, 2);
         assert_eq!(shard.journal.tail(), entries);
     }
 
     #[test]
     fn early_batch_is_stored_once_the_gap_is_filled() {
         let mut shard = sole_in_sync_follower();
-        shard.append_from_leader(batch(1, 3, false), FOLLOWER, 2);
+        receive(&mut shard, batch(1, 3, false), 2);
         assert_eq!(shard.journal.len(), 0);
-        shard.append_from_leader(batch(0, 1, false), FOLLOWER, 2);
+        receive(&mut shard, batch(0, 1, false), 2);
         assert_eq!(shard.journal.high_water_mark(), 3);
     }
 
     #[test]
     fn sole_in_sync_follower_commits_on_receipt() {
         let mut shard = sole_in_sync_follower();
-        assert_eq!(
-            shard
-                .append_from_leader(batch(0, 2, false), FOLLOWER, 2)
-                .len(),
-            2
-        );
+        assert_eq!(receive(&mut shard, batch(0, 2, false), 2), 2);
     }
 
     #[test]
     fn sole_in_sync_follower_commits_nothing_if_three_replicas_are_required() {
         let mut shard = sole_in_sync_follower();
-        assert_eq!(
-            shard.append_from_leader(batch(0, 2, false), FOLLOWER, 3),
-            []
-        );
+        assert_eq!(receive(&mut shard, batch(0, 2, false), 3), 0);
     }
 
     /// While a third node is joining the in-sync replicas, every commit also needs that node's acknowledgement. In this
@@ -283,17 +280,9 @@ mod tests {
     #[test]
     fn duplicate_batch_from_before_a_join_does_not_commit_later_entries() {
         let mut shard = sole_in_sync_follower();
-        assert_eq!(
-            shard
-                .append_from_leader(batch(0, 1, false), FOLLOWER, 2)
-                .len(),
-            1
-        );
-        assert_eq!(shard.append_from_leader(batch(1, 2, true), FOLLOWER, 2), []);
-        assert_eq!(
-            shard.append_from_leader(batch(0, 1, false), FOLLOWER, 2),
-            []
-        );
+        assert_eq!(receive(&mut shard, batch(0, 1, false), 2), 1);
+        assert_eq!(receive(&mut shard, batch(1, 2, true), 2), 0);
+        assert_eq!(receive(&mut shard, batch(0, 1, false), 2), 0);
         assert_eq!(
             (shard.journal.len(), shard.journal.high_water_mark()),
             (2, 1)
@@ -305,13 +294,8 @@ mod tests {
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = sole_in_sync_follower();
-        assert_eq!(shard.append_from_leader(batch(0, 2, true), FOLLOWER, 2), []);
-        assert_eq!(
-            shard
-                .append_from_leader(batch(0, 1, false), FOLLOWER, 2)
-                .len(),
-            1
-        );
+        assert_eq!(receive(&mut shard, batch(0, 2, true), 2), 0);
+        assert_eq!(receive(&mut shard, batch(0, 1, false), 2), 1);
         assert_eq!(
             (shard.journal.len(), shard.journal.high_water_mark()),
             (2, 1)

@@ -1,16 +1,15 @@
-//! The leader role: tracks each follower's progress, and raises the high-water mark.
+//! The leader role: tracks each follower's progress, and chooses the entries to send to it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Role, Shard, is_sufficient_pair};
-use crate::hardened::congestion::Congestion;
-use crate::hardened::journal::{CommittedEntry, Journal};
-use crate::hardened::leadership::{Incarnation, Leadership, Member};
-use crate::hardened::window::Window;
-use crate::hardened::wire::{Ack, AppendEntries, Prefix};
+use crate::hardened::bursts::congestion::Congestion;
+use crate::hardened::bursts::window::Window;
+use crate::hardened::failover::leadership::{Incarnation, Leadership, Member};
+use crate::hardened::network::wire::{Ack, AppendEntries, Prefix};
+use crate::hardened::shard::journal::Journal;
 
 /// The state of a leader.
 #[derive(Debug)]
@@ -62,7 +61,7 @@ impl Progress {
 
 impl Leader {
     /// Creates the leader state for a new epoch.
-    pub(super) fn new(
+    pub(crate) fn new(
         journal: &Journal,
         inherited: Option<Prefix>,
         node_count: usize,
@@ -181,63 +180,6 @@ impl Leader {
         was_blocked
             && progress.window.next() < journal.len()
             && self.accepts_entries(follower, journal)
-    }
-}
-
-impl Shard {
-    /// Returns the members that must have an entry before it is committed. These are the in-sync replicas and the
-    /// joining members. A joining member is required because its join may already have succeeded in lin-kv without this
-    /// node's knowledge.
-    pub(crate) fn required_members(&self) -> impl Iterator<Item = Member> {
-        let in_sync = self
-            .leadership
-            .iter()
-            .flat_map(|current_record| &current_record.in_sync);
-        let joining = match &self.role {
-            Role::Leader(leader) => Some(leader.joining.keys()),
-            Role::Follower(_) => None,
-        };
-        in_sync.chain(joining.into_iter().flatten()).copied()
-    }
-
-    /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
-    /// announce the commit. That is the case if the only required members are `follower` and `me` (the leader), and
-    /// `min_in_sync` requires no third.
-    pub(crate) fn commits_on_receipt(
-        &self,
-        me: Member,
-        follower: Member,
-        min_in_sync: usize,
-    ) -> bool {
-        is_sufficient_pair(self.required_members(), me.node, follower, min_in_sync)
-    }
-
-    /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer
-    /// than `min_in_sync` replicas are in sync. `member_on` returns the current member on each node.
-    pub(crate) fn raise_high_water_mark(
-        &mut self,
-        me: Member,
-        min_in_sync: usize,
-        member_on: impl Fn(usize) -> Member,
-    ) -> Vec<CommittedEntry> {
-        let (Role::Leader(leader), Some(current_record)) = (&self.role, &self.leadership) else {
-            return Vec::new();
-        };
-        if current_record.in_sync.len() < min_in_sync {
-            return Vec::new();
-        }
-        let replicated_len = |member: Member| match leader.progress.get(member.node) {
-            _ if member == me => self.journal.len(),
-            Some(progress) if member_on(member.node) == member => progress.window.acked(),
-            // The member's node has lost its disk, or has not been heard from yet.
-            _ => 0,
-        };
-        let high_water_mark = self
-            .required_members()
-            .map(replicated_len)
-            .min()
-            .unwrap_or(0);
-        self.journal.commit_up_to(high_water_mark)
     }
 }
 
