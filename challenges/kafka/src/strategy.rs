@@ -25,9 +25,9 @@ pub enum Strategy {
     CompareAndSet,
     /// Keep each log in memory on a single leader node. Wrong: a killed leader loses its logs.
     Leader,
-    /// The simple solution: one leader per key, and asynchronous replication in batches.
+    /// The simple solution: one leader per key, and asynchronous replication in batches. Its logs are only in memory.
     Simple,
-    /// Add a journal to the simple solution, and store each change before replying. All nodes may crash.
+    /// Add a disk to the simple solution, and store each change before replying. All nodes may crash.
     Durable,
     /// Replicate each message to all nodes. If any node is down, `send` requests have to wait.
     Copies,
@@ -41,7 +41,7 @@ pub enum Strategy {
     Incarnations,
     /// Add epochs. This step survives partitions, and the crash of any minority of the nodes.
     Failover,
-    /// The hardened solution: in-sync replicas, with failover of leaders and followers.
+    /// The hardened solution: in-sync replicas store each message on disk, and a follower replaces a failed leader.
     #[value(alias = "in-sync")]
     Hardened,
 }
