@@ -1,6 +1,6 @@
 //! Prints the simulation results that DESIGN.md summarizes. They show how the replica count and the batching budget
 //! affect message counts and latencies. The *batching budget* is the longest time that a node may delay a `send`
-//! request in order to batch it with other requests.
+//! request in order to batch it with other requests. A second table shows the traffic of an idle cluster.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;
@@ -61,6 +61,20 @@ fn print_row(nodes: usize, replicas: usize, budget: Duration) {
     );
 }
 
+/// Returns how many messages per second the nodes of a cluster without requests send. The difference between a long and
+/// a short run leaves out the messages of the start and of the final polls.
+fn idle_traffic(nodes: usize) -> f64 {
+    let message_count = |time_limit| {
+        let run = Simulation::new(Seed(0))
+            .nodes(nodes, |cx: &Context| {
+                kafka::Strategy::Hardened.node(cx, Settings::default())
+            })
+            .run(Load::of(workload::Kafka).rate(0.0).time_limit(time_limit));
+        run.journal().servers.sent as f64
+    };
+    (message_count(2 * TIME_LIMIT) - message_count(TIME_LIMIT)) / TIME_LIMIT.as_secs_f64()
+}
+
 fn main() {
     println!(
         "| nodes | replicas | budget | msgs/op | op/s | send p50 | send p99 | poll p99 | worst lag |"
@@ -72,5 +86,10 @@ fn main() {
     let budget = Settings::default().budget;
     for (nodes, replicas) in [(1, 1), (2, 2), (2, 1), (3, 3), (3, 1), (5, 3), (5, 1)] {
         print_row(nodes, replicas, budget);
+    }
+    println!("\n| nodes | idle messages per second |");
+    println!("|---|---|");
+    for nodes in [2, 3, 5, 25] {
+        println!("| {nodes} | {:.0} |", idle_traffic(nodes));
     }
 }
