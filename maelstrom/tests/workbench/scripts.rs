@@ -194,15 +194,15 @@ fn build_script_optimizes_eddy_for_kafka_only_without_ptrace() {
 }
 
 /// Stands in for Docker and Podman. It appends each call to the file `calls`, with every argument in brackets. The
-/// container's working directory is `mount`, and its Eddy exits with 7.
+/// container's working directory is `mount`, and its Eddy exits with 7. An image is a file with the value of its label.
 const MOCK_ENGINE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")"
 engine=$(basename "$0")
 { printf '[%s]' "$engine" "$@"; echo; } >>calls
 case $1 in
 info) cat "$engine.info" ;;
-image) [ -f "built-${3##*:}" ] ;;
-build) touch "built-${3##*:}"; echo "build output" ;;
+image) cat "built-${5##*:}" ;;
+build) echo "${5#*=}" >"built-${3##*:}"; echo "build output" ;;
 run)
     until [ "$1" = -c ]; do
         [ "$1" != --env ] || export "$2"
@@ -211,6 +211,16 @@ run)
     cd ../mount && PATH=../image:$PATH exec bash "$@" ;;
 esac
 "#;
+
+/// One file from each part of a clone that the image is built from.
+const SOURCES_OF_EDDY: [&str; 6] = [
+    "Cargo.lock",
+    "Cargo.toml",
+    "Containerfile",
+    "maelstrom/harness/src/run/store/mod.rs",
+    "maelstrom/suites.toml",
+    "src/lib.rs",
+];
 
 /// A clone that has only what `scripts/eddy-container` needs, a directory for a node, and mock engines.
 struct ContainerFixture {
@@ -229,7 +239,6 @@ impl ContainerFixture {
         let script = include_str!("../../../scripts/eddy-container");
         write_executable(&root.join("clone/scripts/eddy-container"), script);
         symlink("../clone/scripts/eddy-container", root.join("bin/eddy")).unwrap();
-        std::fs::write(root.join("clone/Containerfile"), "").unwrap();
         write_executable(&root.join("bin/docker"), MOCK_ENGINE);
         write_executable(&root.join("bin/podman"), MOCK_ENGINE);
         write_executable(&root.join("image/eddy"), "#!/bin/sh\nexit 7\n");
@@ -239,13 +248,16 @@ impl ContainerFixture {
             root,
             _directory: directory,
         };
-        fixture.set_release("0.9.0");
+        for path in SOURCES_OF_EDDY {
+            fixture.write_in_clone(path, "");
+        }
         fixture
     }
 
-    fn set_release(&self, release: &str) {
-        let manifest = format!("[workspace.package]\nversion = \"{release}\"\n");
-        std::fs::write(self.root.join("clone/Cargo.toml"), manifest).unwrap();
+    fn write_in_clone(&self, path: &str, content: &str) {
+        let path = self.root.join("clone").join(path);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, content).unwrap();
     }
 
     /// Runs the script through a link on the `PATH`, and expects the exit code `code`. Returns the calls of the
@@ -274,23 +286,43 @@ impl ContainerFixture {
 }
 
 #[test]
-fn container_script_builds_once_per_release_and_passes_arguments_on() {
+fn container_script_builds_the_image_and_passes_arguments_on() {
     let fixture = ContainerFixture::new("docker", "");
     let calls = fixture.run(&["test", "--label", "Ann Lee", ""], 7);
     for part in [
-        "[docker][build][--tag][localhost/eddy:0.9.0]",
+        "[docker][build][--tag][localhost/eddy:latest]",
+        "[--security-opt][seccomp=ROOT/clone/scripts/seccomp.json]",
         "[--volume][ROOT/my node:ROOT/my node][--workdir][ROOT/my node]",
         "[--env][EDDY_SHARD]",
         "[eddy][test][--label][Ann Lee][]\n",
     ] {
         assert!(calls.contains(part), "{part}: {calls}");
     }
-    assert!(!fixture.run(&[], 7).contains("[build]"));
 
-    fixture.set_release("0.10.0");
     let calls = fixture.run(&["new", "--lang", "rust"], 7);
-    assert!(calls.contains("[--tag][localhost/eddy:0.10.0]"), "{calls}");
     assert!(calls.contains("[--glomers][ROOT/clone]"), "{calls}");
+}
+
+#[test]
+fn container_script_rebuilds_the_image_only_after_a_change_to_eddy() {
+    let fixture = ContainerFixture::new("docker", "");
+    let builds = || fixture.run(&[], 7).contains("[build]");
+    assert!(builds());
+    for path in SOURCES_OF_EDDY {
+        fixture.write_in_clone(path, "changed");
+        assert!(builds(), "{path}");
+    }
+    for path in [
+        "challenges/echo/src/main.rs",
+        "maelstrom/.DS_Store",
+        "maelstrom/src/report/assets/node_modules/index.js",
+        "maelstrom/starters/rust/target/debug/node",
+        "maelstrom/store/echo/history.edn",
+        "maelstrom/upstream/maelstrom/maelstrom",
+    ] {
+        fixture.write_in_clone(path, "new");
+        assert!(!builds(), "{path}");
+    }
 }
 
 #[test]
@@ -380,11 +412,9 @@ fn starter_commands(system: &str, language: &str) -> String {
     write_executable(&fixture.root.join("image/eddy"), eddy);
     let uname = format!("#!/bin/sh\necho {system}\n");
     write_executable(&fixture.root.join("bin/uname"), uname);
-    symlink(
-        env!("CARGO_MANIFEST_DIR"),
-        fixture.root.join("clone/maelstrom"),
-    )
-    .unwrap();
+    let package = fixture.root.join("clone/maelstrom");
+    std::fs::remove_dir_all(&package).unwrap();
+    symlink(env!("CARGO_MANIFEST_DIR"), package).unwrap();
     fixture.run(&["new", "--lang", language, "my node"], 0)
 }
 
