@@ -3,8 +3,8 @@
 use eddy_harness::run::metrics::{Metric, Metrics};
 use eddy_harness::simulation::Run;
 use eddy_inspect::metrics::{
-    Latencies, NEVER, NEVER_NOTE, format_metric_or_never, in_table_order, never_seen_count,
-    without_misleading_latencies,
+    Latencies, NEVER, NEVER_NOTE, format_metric_or_never, in_table_order, latency_definition,
+    never_seen_count, without_misleading_latencies,
 };
 use serde::Serialize;
 
@@ -51,7 +51,7 @@ pub(crate) fn metrics(run: &Run, request: &ResolvedRequest) -> Vec<PanelMetric> 
             } else {
                 metric
                     .latency()
-                    .map(|latency| latencies.definition(latency) + ".")
+                    .map(|latency| latency_definition(latency) + ".")
             };
             PanelMetric {
                 name: latencies.naming().name(&metric),

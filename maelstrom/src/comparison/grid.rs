@@ -1,7 +1,7 @@
 //! Lays out series against metrics. A grid chooses the metrics, names them, fits them into a line, and explains them.
 
 use super::{Cell, Sample, Series, Statistic};
-use crate::results::{Latencies, Metric, NEVER_NOTE, in_table_order};
+use crate::results::{Latencies, Metric, NEVER_NOTE, in_table_order, latency_definition};
 use crate::table::Table;
 
 /// The note below a table in which bytes/op is missing.
@@ -9,6 +9,10 @@ const MISSING_BYTES_NOTE: &str =
     "bytes/op is unknown for a run with a message over 16 KiB or an incomplete message log.";
 
 const LAG_NOTE: &str = "lag: the age of the oldest message that a polling client had not read yet.";
+
+/// Says why partitions do not stop the clock of the connected latency in these workloads.
+const STORE_NOTE: &str =
+    "In a counter or a log, a write can cross partitions through a key-value store.";
 
 /// The fraction of successful operations is a price if some program's is below this. Maelstrom's kafka client fails a
 /// few operations on purpose.
@@ -163,7 +167,7 @@ impl Grid {
         latencies.dedup();
         latencies
             .into_iter()
-            .map(|latency| self.latencies.definition(latency) + ".")
+            .map(|latency| latency_definition(latency) + ".")
             .collect()
     }
 
@@ -174,6 +178,10 @@ impl Grid {
             |sample: &Sample| sample.values(&Metric::BytesPerOp).len() < sample.runs.len();
         let shows_bytes = self.metrics.contains(&Metric::BytesPerOp);
         [
+            (
+                self.latencies == Latencies::ReplyConnectedAndHealed,
+                STORE_NOTE,
+            ),
             (self.metrics.contains(&Metric::Lag), LAG_NOTE),
             (self.samples().any(is_never), NEVER_NOTE),
             (

@@ -31,8 +31,8 @@ mod warnings;
 pub(crate) use assessment::{Assessment, reported_verdict};
 pub(crate) use eddy_harness::run::metrics::{Latency, Metric, Metrics, Naming, Quantile, Values};
 pub(crate) use eddy_inspect::metrics::{
-    Latencies, NEVER, NEVER_NOTE, format_metric_value, in_table_order, lost_value_count,
-    never_seen_count,
+    Latencies, NEVER, NEVER_NOTE, format_metric_value, in_table_order, latency_definition,
+    lost_value_count, never_seen_count,
 };
 pub(crate) use handler_problems::{format_handler_problems, is_handler_problem};
 pub(crate) use harness::Harness;

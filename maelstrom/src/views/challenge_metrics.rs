@@ -3,7 +3,7 @@
 use super::LARGER_STABLE_LATENCY_NOTE;
 use crate::comparison::{Grid, Series, Statistic};
 use crate::report::BuildComparison;
-use crate::results::{Harness, Latencies, Metric, SuiteResult};
+use crate::results::{Harness, Latencies, Metric, SuiteResult, latency_definition};
 use crate::table::wrap_text;
 
 /// Returns the user's metrics beside those of the previous build, the limits and our solutions. Returns `None` if no
@@ -35,7 +35,7 @@ pub(super) fn format_metrics(
     }
     for metrics in grid.metrics().chunk_by(|a, b| a.latency() == b.latency()) {
         if let Some(latency) = metrics[0].latency() {
-            table.push([grid.latencies.definition(latency)]);
+            table.push([latency_definition(latency)]);
         }
         for metric in metrics {
             let name = match metric.quantile() {

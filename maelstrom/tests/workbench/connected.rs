@@ -100,7 +100,7 @@ fn challenge_4_tells_a_slow_counter_from_a_long_partition() {
     assert!(connected > 3000.0, "{fast}");
     // The totals may travel through a third node, which takes two intervals.
     assert!(max_in_table(&fast, "healed") <= 410.0, "{fast}");
-    assert!(fast.contains("including the time in partitions"), "{fast}");
+    assert!(fast.contains("a write can cross partitions"), "{fast}");
     let named = format!("with a connected latency of {connected} ms.");
     assert!(unwrapped(&fast).contains(&named), "{fast}");
 

@@ -136,20 +136,17 @@ impl Latencies {
         }
         metrics
     }
+}
 
-    /// Returns a phrase such as `reply latency: from a request to its reply`.
-    pub fn definition(self, latency: Latency) -> String {
-        let meaning = match latency {
-            Latency::Reply => "from a request to its reply",
-            Latency::Stable => "until a value is in every read",
-            Latency::Connected if self == Latencies::ReplyConnectedAndHealed => {
-                "how long reads stay stale, including the time in partitions"
-            }
-            Latency::Connected => "how long reads stay stale while a write could reach them",
-            Latency::Healed => "how long reads stay stale, without the time in partitions",
-        };
-        format!("{} latency: {meaning}", latency.name())
-    }
+/// Returns a phrase such as `reply latency: from a request to its reply`.
+pub fn latency_definition(latency: Latency) -> String {
+    let meaning = match latency {
+        Latency::Reply => "from a request to its reply",
+        Latency::Stable => "until a value is in every read",
+        Latency::Connected => "how long reads stay stale while a write could reach them",
+        Latency::Healed => "the connected latency without the time in partitions",
+    };
+    format!("{} latency: {meaning}", latency.name())
 }
 
 /// Returns each of `metrics` once, in the order of every table: the messages and their size first, and the latencies last.

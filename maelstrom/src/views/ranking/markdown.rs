@@ -1,15 +1,15 @@
 //! Formats rankings for a README. That is about the user's programs, so if there are any, the challenges without one are
 //! left out, and the rows that they were not compared with are folded away.
 
+use std::collections::BTreeSet;
+
 use eddy_harness::tools::repository;
-use eddy_harness::tools::text::list;
 
 use super::document::{KEY, TITLE, describe_source};
 use super::{Entry, Ranking, Row};
 use crate::check::Verdict;
 use crate::comparison::Grid;
 use crate::results::{RunResult, SuiteResult};
-use crate::suite::Suite;
 use crate::table::escape_markdown;
 
 /// Returns the tables, followed by one legend.
@@ -129,41 +129,12 @@ fn describe_worst_failure(result: &SuiteResult) -> Option<String> {
     })
 }
 
-/// Returns each sentence of the legends once. If a term has several meanings, each names the tests in which it holds.
-fn legend(rankings: &[&Ranking]) -> Vec<String> {
-    let mut sentences: Vec<(String, Vec<&str>)> = Vec::new();
-    for ranking in rankings {
-        let names = Vec::from_iter(ranking.course.suites.iter().map(Suite::short_name));
-        for sentence in [ranking.document_grid().legend(), ranking.key()].concat() {
-            match sentences.iter_mut().find(|(known, _)| *known == sentence) {
-                Some((_, tests)) => tests.extend(&names),
-                None => sentences.push((sentence, names.clone())),
-            }
-        }
-    }
-    let meaning_count = |term: &str| {
-        let prefix = format!("{term}:");
-        sentences
-            .iter()
-            .filter(|(sentence, _)| sentence.starts_with(&prefix))
-            .count()
-    };
-    let mut legend =
-        Vec::from_iter(
-            sentences
-                .iter()
-                .map(|(sentence, tests)| match sentence.split_once(':') {
-                    Some((term, meaning)) if meaning_count(term) > 1 => {
-                        format!(
-                            "{term} in {}:{meaning}",
-                            list(tests.iter().map(ToString::to_string))
-                        )
-                    }
-                    _ => sentence.clone(),
-                }),
-        );
-    legend.sort();
-    legend
+/// Returns each sentence of the legends once.
+fn legend(rankings: &[&Ranking]) -> BTreeSet<String> {
+    rankings
+        .iter()
+        .flat_map(|ranking| [ranking.document_grid().legend(), ranking.key()].concat())
+        .collect()
 }
 
 fn folded(summary: &str, blocks: &[String]) -> String {

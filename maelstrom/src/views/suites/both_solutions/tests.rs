@@ -463,7 +463,8 @@ fn rows_on_another_harness_and_with_other_faults_are_marked() {
         msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
         ok %: the share of requests that succeeded.
         reply latency: from a request to its reply.
-        connected latency: how long reads stay stale, including the time in partitions.
+        connected latency: how long reads stay stale while a write could reach them.
+        In a counter or a log, a write can cross partitions through a key-value store.
         The slowest reply took 4321 ms.
         In kafka-pause, n0 stops for most of the run. Times are in ms. -v (with make,
         ARGS=-v) shows our own goals and more metrics.
