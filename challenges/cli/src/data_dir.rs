@@ -8,8 +8,8 @@ use glomers::Context;
 /// The option of every solution that stores data.
 #[derive(Args)]
 pub struct DataDir {
-    /// Directory for the nodes' data, with one subdirectory per node. By default, the data lasts as long as the test.
-    /// Used by the strategies that store data.
+    /// Directory for the nodes' data, with one subdirectory per node. Without it, a node in a test uses $EDDY_DATA_DIR or
+    /// a temporary directory, and the next test starts empty. Used by the strategies that store data.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 }

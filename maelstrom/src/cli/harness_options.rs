@@ -28,7 +28,7 @@ pub(super) struct HarnessOptions {
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true)]
     seeds: Option<Seeds>,
 
-    /// Run each test with this seed, or begin --seeds N with it
+    /// Run each test with this seed. With --seeds N, this is the first seed
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
 

@@ -80,9 +80,9 @@ enum Command {
     Traffic(traffic::TrafficOptions),
     /// Checks a run or history again, with the checkers of `eddy test`
     Analyze(analyze::AnalyzeOptions),
-    /// Checks any history against a model, with checkers of its own
+    /// Checks a history from any system against a model
     Check(check::CheckOptions),
-    /// Shows whether a change helped, by the metrics of builds or runs
+    /// Shows whether a change helped, by comparing builds or runs
     Compare(compare::CompareOptions),
     /// Lists stored runs with their tests, verdicts and metrics
     List(list::ListOptions),

@@ -43,13 +43,13 @@ Examples:
 
 const NOTES: &str = "\
 Without --seeds, each program runs with the seeds of `eddy test`. Our results
-ship with Eddy. With other options or seeds, our solutions run too.";
+ship with Eddy. With other options or seeds, Eddy runs our solutions too.";
 
 #[derive(Args)]
 #[command(before_help = EXAMPLES, after_help = NOTES)]
 pub(super) struct RankOptions {
-    /// `all` (3d, 3e, 4, 5b, 5c and 6c), one of Maelstrom's workloads other than echo and unique-ids, or a test such as 3d
-    /// or lin-kv-partition. With --file, a test of that file [default: all of them]
+    /// A test such as 3d or lin-kv-partition, or one of Maelstrom's workloads other than echo and unique-ids. `all` ranks
+    /// 3d, 3e, 4, 5b, 5c and 6c. With --file, name a test of that file, or omit this to rank all its tests
     #[arg(required_unless_present = "file")]
     challenge: Option<String>,
 
@@ -57,7 +57,7 @@ pub(super) struct RankOptions {
     #[arg(value_name = "DIR", conflicts_with_all = ["bin", "file"])]
     directory: Option<PathBuf>,
 
-    /// Your program, or in quotes a command with its own variables and arguments; may be repeated
+    /// Your program; may be repeated. To give a program variables or arguments, put its whole command in quotes
     #[arg(long, value_name = "FILE")]
     bin: Vec<PathBuf>,
 
@@ -88,7 +88,7 @@ pub(super) struct RankOptions {
     #[arg(long, group = "format")]
     json: bool,
 
-    /// Also show every step of our lesson, and name the write that stayed invisible longest in each program that runs
+    /// Also show every step of our lesson, and name the slowest write of each program that runs
     #[arg(long, short)]
     verbose: bool,
 

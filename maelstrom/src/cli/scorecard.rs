@@ -40,7 +40,7 @@ a row if that file names a program.
 
 Exit codes:
   0    every attempted challenge is solved
-  1    an attempted challenge is not solved
+  1    an attempted challenge is not solved, or is inconclusive
   254  bad arguments
   255  interrupted, or Eddy failed";
 

@@ -42,9 +42,12 @@ To test your own program on a challenge, use `eddy test`.";
 const NOTES: &str = "\
 Exit codes:
   0    every test is solved and meets its goals
-  1    a test is not solved or missed a goal, or all are skipped
+  1    a test is not solved, is inconclusive or missed a goal; or none could run
   254  bad arguments
-  255  a run aborted";
+  255  a node crashed or did not start, you interrupted Eddy, or Eddy failed
+
+If one of our solutions misses only a latency limit on an overloaded machine,
+the test is inconclusive, but the exit code is 0.";
 
 #[derive(Args)]
 #[command(before_help = EXAMPLES, after_help = NOTES)]
@@ -87,8 +90,8 @@ pub(super) struct SuiteOptions {
     #[command(flatten)]
     harness: HarnessOptions,
 
-    /// Run each test N times. This stores every run and keeps the default harness, whereas --seeds prefers Eddy to
-    /// Maelstrom, and in simulation stores only the first run and a failed one
+    /// Run each test N times on the default harness, and store every run. In contrast, --seeds prefers Eddy to
+    /// Maelstrom, and in simulation it stores only the first run and one failed run
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
 

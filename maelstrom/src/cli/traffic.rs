@@ -31,7 +31,7 @@ Example:
 #[derive(Args)]
 #[command(before_help = EXAMPLES)]
 pub(super) struct TrafficOptions {
-    /// A test such as 3d or a workload, for its latest run, or the directory of an Eddy or Maelstrom run
+    /// The directory of an Eddy or Maelstrom run. A workload, or a test such as 3d, selects its latest run
     #[arg(value_name = "RUN", default_value = "store/latest")]
     run: PathBuf,
 

@@ -54,8 +54,8 @@ const REAL_TIME_NOTE: &str = "The search takes about 2 to 6 minutes, or up to 20
     ))
 )]
 pub(super) struct TuneOptions {
-    /// 3d or 3e, or another test of `eddy rank`, which needs --limit to have something to search for. With --file, a
-    /// test of that file
+    /// Any test that `eddy rank` accepts, or with --file a test of that file. Of the built-in tests, only 3d and 3e have
+    /// limits to meet, so the others need --limit
     #[arg(required_unless_present = "file")]
     challenge: Option<String>,
 

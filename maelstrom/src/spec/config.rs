@@ -150,8 +150,8 @@ pub(crate) struct TestConfig {
     #[arg(long, help_heading = RARE_BUGS_HEADING)]
     pub preempt: bool,
 
-    /// Fail if a connected majority does not serve, and cut off each minority in turn after the run. For Raft and other
-    /// programs that fail over. Implies --simulate
+    /// Fail if a connected majority serves no requests. After the run, Eddy cuts off each minority in turn. Use this for
+    /// Raft and other programs that fail over. Implies --simulate
     #[arg(long, help_heading = RARE_BUGS_HEADING)]
     pub require_failover: bool,
 

@@ -43,8 +43,8 @@ For the history of another system, use `eddy check`, which has other checkers.";
 #[derive(Args)]
 #[command(before_help = EXAMPLES, after_help = NOTES)]
 pub(super) struct AnalyzeOptions {
-    /// A test such as 3d or a store for its latest run, a run directory such as store/latest, or a history file:
-    /// history.edn (plain or gzipped) or history.jsonl [default: the newest run in the store]
+    /// The directory of a run, or a history file: history.edn (plain or gzipped) or history.jsonl. A store, or a test
+    /// such as 3d, selects its latest run [default: the newest run in the store]
     path: Option<PathBuf>,
 
     /// The run to check, by index (0 is the oldest, -1 the newest) or by directory or test

@@ -25,8 +25,9 @@ Examples:
 #[derive(Args)]
 #[command(before_help = EXAMPLES)]
 pub(super) struct CompareOptions {
-    /// One test such as 3d, workload or store, to compare its two latest builds. Or several tests, runs or stores, of which the
-    /// first is the baseline. `simple`, `hardened` or a lesson's step stands for our results [default: the test or workload of the newest run in ./store]
+    /// With one test, workload or store, Eddy compares its two latest builds. With several tests, runs or stores, it
+    /// compares each with the first. `simple`, `hardened` or the name of a lesson's step selects our results [default:
+    /// the test or workload of the newest run in ./store]
     #[arg(value_name = "RUN")]
     runs: Vec<PathBuf>,
 

@@ -32,16 +32,17 @@ Examples:
 /// The examples of `eddy test --help`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  eddy test 3c --bin ./my-node                # is challenge 3c solved?
-  eddy test 3c --bin ./my-node --swarm        # search for rare bugs
-  eddy test 5b --bin ./my-node --crashes 2    # does it survive two crashes?
+  eddy test 3c --bin ./my-node                     # is challenge 3c solved?
+  eddy test 3c --bin ./my-node --nemesis kill-all  # does it survive a restart?
+  eddy test 3c --bin ./my-node --swarm             # search for rare bugs
+  eddy test 5b --bin ./my-node --crashes 2         # search for a lost write
   eddy test 4 --bin /usr/bin/python3 --watch -- node.py
   eddy test -w lin-kv --bin ./my-node --simulate --nemesis partition,kill";
 
 /// The text that `eddy test --help` prints below the list of options.
 pub(super) const NOTES: &str = "\
 A challenge sets the workload, the nodes, the load, the latency and the faults.
-Your options replace its own. Without a challenge or -w, the workload is lin-kv.
+Your options override them. Without a challenge or -w, the workload is lin-kv.
 The last run is in store/latest, and `eddy serve` shows all runs in a browser.
 
 `eddy workloads NAME` lists the options of a workload, such as --topology.
@@ -50,11 +51,13 @@ The last run is in store/latest, and `eddy serve` shows all runs in a browser.
 
 Exit codes:
        with a challenge                   with -w
-  0    solved, or the swarm found no bug  valid
+  0    solved, or the swarm found no bug  valid, even if a suspicion remains
   1    not solved, or inconclusive        invalid, or Eddy proved a bug
-  2                                       unknown, or inconclusive
+  2                                       unknown, or otherwise inconclusive
   254  bad arguments                      bad arguments
-  255  interrupted, or Eddy failed        the same, or a node crashed";
+  255  interrupted, or Eddy failed        the same, or a node crashed
+
+maelstrom/docs/scripting.md lists the exit code of every outcome.";
 
 /// The options with a heading that `eddy test -h` shows nevertheless.
 const SHORT_HELP_OPTIONS: [&str; 2] = ["swarm", "crashes"];
