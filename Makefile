@@ -217,7 +217,7 @@ results: ## Regenerates the tables of README.md and the manual, and the lessons'
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
 .PHONY: manual
-manual: ## Regenerates the tables of commands, faults, limits and warnings in maelstrom/docs/
+manual: ## Regenerates the tables of faults, limits and warnings in maelstrom/docs/
 	UPDATE_EXPECT=1 $(TESTS) workbench -- manual::
 
 .PHONY: frontier
