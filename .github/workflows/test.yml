@@ -48,6 +48,8 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
+      - uses: actions/setup-go@v7
+        with: { go-version: stable, cache: false }
       - run: npm ci --prefix maelstrom/src/report/assets
       - run: npm ci --prefix book --ignore-scripts
       # The tests that need Linux are skipped here, and listed.

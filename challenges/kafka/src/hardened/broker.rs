@@ -52,7 +52,7 @@ pub(crate) struct Broker {
 impl Broker {
     /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), it answers `poll`
     /// requests from the changes that it has [replayed](Self::replay), and it holds back all writes.
-    pub(crate) fn new(node: usize, node_count: usize, settings: Settings) -> Self {
+    pub(super) fn new(node: usize, node_count: usize, settings: Settings) -> Self {
         Self {
             me: Incarnation { node, number: 0 },
             my_member: Member { node, since: 0 },
@@ -72,7 +72,7 @@ impl Broker {
     }
 
     /// Returns the leadership records that this node has, by shard.
-    pub(crate) fn records(&self) -> Vec<(usize, Leadership)> {
+    pub(super) fn records(&self) -> Vec<(usize, Leadership)> {
         let shards = self.shards.iter().enumerate();
         shards
             .filter_map(|(index, shard)| Some((index, shard.leadership.clone()?)))
@@ -81,7 +81,7 @@ impl Broker {
 
     /// Starts the broker. A node with its first disk begins with a fixed initial leadership record for each shard, unless
     /// it has stored a later one. A node that has lost a disk has to learn all records from its peers.
-    pub(crate) fn start(&mut self, registration: Registration, now: Instant) {
+    pub(super) fn start(&mut self, registration: Registration, now: Instant) {
         self.me.number = registration.incarnation;
         self.my_member.since = registration.member_since;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
@@ -111,13 +111,13 @@ impl Broker {
     }
 
     /// Returns whether the broker has started. Until then, the node sends nothing to its peers.
-    pub(crate) fn is_started(&self) -> bool {
+    pub(super) fn is_started(&self) -> bool {
         self.me.number > 0
     }
 
     /// Handles all timers that have fired. To get the resulting messages, call
     /// [`take_due_batches`](Self::take_due_batches).
-    pub(crate) fn handle_timers(&mut self, now: Instant) {
+    pub(super) fn handle_timers(&mut self, now: Instant) {
         if now < self.review_at {
             return;
         }
@@ -137,7 +137,7 @@ impl Broker {
     }
 
     /// Returns the deadline of the next timer.
-    pub(crate) fn wake_at(&self) -> Instant {
+    pub(super) fn wake_at(&self) -> Instant {
         self.links
             .iter()
             .enumerate()
@@ -146,12 +146,12 @@ impl Broker {
             .fold(self.review_at, Instant::min)
     }
 
-    pub(crate) fn shard_of(&self, key: &str) -> usize {
+    pub(super) fn shard_of(&self, key: &str) -> usize {
         placement::shard_of(key, self.shards.len())
     }
 
     /// Returns the latest known incarnation of `node`.
-    pub(crate) fn incarnation(&self, node: usize) -> Incarnation {
+    pub(super) fn incarnation(&self, node: usize) -> Incarnation {
         if node == self.me.node {
             return self.me;
         }
@@ -160,7 +160,7 @@ impl Broker {
     }
 
     /// Returns the latest known member on `node`.
-    pub(crate) fn member(&self, node: usize) -> Member {
+    pub(super) fn member(&self, node: usize) -> Member {
         if node == self.me.node {
             return self.my_member;
         }
@@ -169,14 +169,14 @@ impl Broker {
     }
 
     /// On the leader, returns the other replicas that must have an entry before it is committed.
-    pub(crate) fn other_required_members(&self, shard_index: usize) -> Vec<Member> {
+    pub(super) fn other_required_members(&self, shard_index: usize) -> Vec<Member> {
         let required = self.shards[shard_index].required_members();
         required
             .filter(|member| *member != self.my_member)
             .collect()
     }
 
-    pub(crate) fn other_links(&mut self) -> impl Iterator<Item = &mut Link> {
+    pub(super) fn other_links(&mut self) -> impl Iterator<Item = &mut Link> {
         let me = self.me.node;
         self.links
             .iter_mut()

@@ -15,7 +15,7 @@ use crate::hardened::shard::{Progress, Role, Shard};
 impl Broker {
     /// Handles the first message from an incarnation of another node. A node that has kept its disk still has all entries
     /// that it has acknowledged. One that has lost its disk is sent all entries again.
-    pub(crate) fn on_new_incarnation(&mut self, node: usize, batch: &Batch, now: Instant) {
+    pub(super) fn on_new_incarnation(&mut self, node: usize, batch: &Batch, now: Instant) {
         // Leadership records may still name the node's previous incarnation or disk, so review them immediately.
         self.review_at = now;
         let link = &mut self.links[node];
@@ -40,7 +40,7 @@ impl Broker {
     ///
     /// Data is lost if the peer has not acknowledged it, but has acknowledged a batch that was sent a round trip later.
     /// Silence only causes probes, so copies never pile up in front of a peer that is paused, slow or cut off.
-    pub(crate) fn retransmit_lost_data(&mut self, node: usize, now: Instant) {
+    pub(super) fn retransmit_lost_data(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
         if let Some(since) = link.waiting_since() {
             // Congestion control needs probes on a stalled link, however long its round trips usually take.
@@ -78,7 +78,7 @@ impl Broker {
     /// In the first case, the leader must have answered this incarnation, because a stored record may be outdated.
     /// In the second case, the leader must also have confirmed that no node is joining. Otherwise a proposal that is
     /// still on its way to lin-kv could replace one of those replicas with this node's previous disk.
-    pub(crate) fn is_back_in_sync(&self) -> bool {
+    pub(super) fn is_back_in_sync(&self) -> bool {
         let is_restored = |shard: &Shard| match (&shard.leadership, &shard.role) {
             (Some(record), _) if record.is_in_sync(self.my_member) => {
                 shard.is_leader()

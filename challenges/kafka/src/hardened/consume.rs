@@ -26,7 +26,7 @@ const MAX_POLL_MESSAGES: usize = 1000;
 const MAX_POLL_BYTES: usize = window::MAX_BYTES;
 
 impl Kafka {
-    pub(crate) async fn poll(&self, offsets: &BTreeMap<Rc<str>, u64>) -> Result<Reply> {
+    pub(super) async fn poll(&self, offsets: &BTreeMap<Rc<str>, u64>) -> Result<Reply> {
         timeout(LEADER_WAIT_TIMEOUT, self.registrar.wait_for_own_disk())
             .await
             .map_err(|_| {
@@ -38,7 +38,7 @@ impl Kafka {
         Ok(Reply::PollOk { msgs })
     }
 
-    pub(crate) async fn commit_offsets(
+    pub(super) async fn commit_offsets(
         &self,
         offsets: BTreeMap<Rc<str>, u64>,
         cx: &Context,
@@ -63,7 +63,7 @@ impl Kafka {
 
     /// A restarted node first catches up with the keys' shards, because a consumer that is given no offset, or an old one,
     /// processes messages again.
-    pub(crate) async fn list_committed_offsets(
+    pub(super) async fn list_committed_offsets(
         &self,
         keys: Vec<Rc<str>>,
         cx: &Context,
@@ -96,7 +96,7 @@ impl Broker {
     /// Returns the committed messages that this node has for each key, starting at the key's offset in `start_offsets`.
     /// A key is omitted if there are no messages to return. The keys take turns until the reply is full, so that a long
     /// log does not crowd out the others.
-    pub(crate) fn poll(
+    pub(super) fn poll(
         &self,
         start_offsets: &BTreeMap<Rc<str>, u64>,
     ) -> BTreeMap<Rc<str>, Vec<(u64, ExactJson)>> {
@@ -145,7 +145,7 @@ impl Broker {
 
 impl Shard {
     /// Returns the committed message of `key` at `offset`, if there is one.
-    pub(crate) fn read(&self, key: &str, offset: u64) -> Option<ExactJson> {
+    pub(super) fn read(&self, key: &str, offset: u64) -> Option<ExactJson> {
         let position = *self.logs.get(key)?.get(usize::try_from(offset).ok()?)?;
         Some(match &self.journal.entry(position).payload {
             Payload::Msg(msg) => msg.clone(),

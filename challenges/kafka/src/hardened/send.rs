@@ -39,14 +39,14 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
 // Step 1: The client's node waits for the offset.
 impl Kafka {
     /// Handles a client's `send`.
-    pub(crate) async fn send(&self, key: Rc<str>, msg: ExactJson, cx: &Context) -> Result<Reply> {
+    pub(super) async fn send(&self, key: Rc<str>, msg: ExactJson, cx: &Context) -> Result<Reply> {
         let offsets = self.write(vec![(key, Payload::Msg(msg))], cx).await?;
         Ok(Reply::SendOk { offset: offsets[0] })
     }
 
     /// Appends entries to the journals of their keys, and returns their offsets once all are committed. A definite
     /// error means that at least one entry was not stored.
-    pub(crate) async fn write(
+    pub(super) async fn write(
         &self,
         entries: Vec<(Rc<str>, Payload)>,
         cx: &Context,
@@ -91,7 +91,7 @@ impl Kafka {
 }
 
 /// Identifies a request, so that it can be withdrawn.
-pub(crate) struct Ticket {
+pub(super) struct Ticket {
     shard_index: usize,
     id: u64,
 }
@@ -99,7 +99,7 @@ pub(crate) struct Ticket {
 // Step 2: The node passes the request to the leader.
 impl Broker {
     /// Queues a request in the shard of `key`. Once its entry is committed, the returned channel yields the offset.
-    pub(crate) fn submit(
+    pub(super) fn submit(
         &mut self,
         key: Rc<str>,
         payload: Payload,
@@ -113,7 +113,7 @@ impl Broker {
 
     /// Numbers the held requests and passes them to the shard's leader, which may be this node. They stay held while a
     /// quick commit is unlikely, because only a held request can still be refused with a definite error.
-    pub(crate) fn pass_to_leader(&mut self, shard_index: usize, now: Instant) {
+    pub(super) fn pass_to_leader(&mut self, shard_index: usize, now: Instant) {
         if !self.shards[shard_index].requests.has_held_requests()
             || !self.can_commit_soon(shard_index, now)
         {
@@ -139,7 +139,7 @@ impl Broker {
 impl Broker {
     /// Appends the requests that `node` has forwarded, and schedules their replication early enough for `node` to get
     /// its reply within `reply_budget`.
-    pub(crate) fn on_forwarded_requests(
+    pub(super) fn on_forwarded_requests(
         &mut self,
         node: usize,
         shard_index: usize,
@@ -179,7 +179,7 @@ impl Broker {
 
     /// Appends the requests of the leader's own clients. Skips the first `skipped` requests in flight, and any that the
     /// journal already contains.
-    pub(crate) fn append_local_requests(&mut self, shard_index: usize, skipped: usize) {
+    pub(super) fn append_local_requests(&mut self, shard_index: usize, skipped: usize) {
         let shard = &mut self.shards[shard_index];
         for (number, request) in shard.requests.in_flight(skipped) {
             self.recent_keys.touch(&request.key, shard_index);
@@ -193,7 +193,7 @@ impl Broker {
     }
 
     /// Schedules a batch with the new entries for every other node. If the leader is the only replica, it commits them.
-    pub(crate) fn replicate(&mut self, shard_index: usize, now: Instant) {
+    pub(super) fn replicate(&mut self, shard_index: usize, now: Instant) {
         for link in self.other_links() {
             link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
         }
@@ -204,7 +204,7 @@ impl Broker {
 // Step 4: Each follower stores the entry, and acknowledges it in its next batch.
 impl Broker {
     /// Stores the entries from the leader `node`. The same batch says how many entries are committed.
-    pub(crate) fn on_append_entries(
+    pub(super) fn on_append_entries(
         &mut self,
         node: usize,
         shard_index: usize,
@@ -232,7 +232,7 @@ impl Broker {
 // Step 5: The leader raises the high-water mark, which is the number of committed entries.
 impl Broker {
     /// Records how many entries the follower `node` has stored.
-    pub(crate) fn on_ack(&mut self, node: usize, shard_index: usize, ack: &Ack, now: Instant) {
+    pub(super) fn on_ack(&mut self, node: usize, shard_index: usize, ack: &Ack, now: Instant) {
         let shard = &mut self.shards[shard_index];
         match (&mut shard.role, &shard.leadership) {
             (Role::Leader(leader), Some(leadership)) if ack.epoch == leadership.epoch => {
@@ -249,7 +249,7 @@ impl Broker {
     }
 
     /// On the leader, commits the entries that all in-sync replicas, and any that are joining them, have stored.
-    pub(crate) fn raise_high_water_mark(&mut self, shard_index: usize, now: Instant) {
+    pub(super) fn raise_high_water_mark(&mut self, shard_index: usize, now: Instant) {
         let shard = &self.shards[shard_index];
         let (Role::Leader(leader), Some(record)) = (&shard.role, &shard.leadership) else {
             return;
@@ -304,7 +304,7 @@ impl Broker {
 impl Shard {
     /// Commits the first `count` entries of the journal, and returns the positions of the newly committed ones. All nodes
     /// commit the same entries in the same order, so they assign the same offsets.
-    pub(crate) fn commit_up_to(&mut self, count: usize, me: Incarnation) -> Range<usize> {
+    pub(super) fn commit_up_to(&mut self, count: usize, me: Incarnation) -> Range<usize> {
         let positions = self.journal.mark_committed(count);
         for position in positions.clone() {
             let entry = self.journal.entry(position);

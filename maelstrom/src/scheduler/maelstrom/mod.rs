@@ -333,7 +333,7 @@ fn print_warnings(run: &RunDirectory, problems: Vec<String>) {
 }
 
 /// Returns an error message if the test uses a workload or a fault that Maelstrom does not support. For example, the
-/// message for the `kill` fault is "Maelstrom has no kill".
+/// message for the `kill` fault is "this Maelstrom has no kill".
 pub(super) fn unsupported_feature(
     options: &TestConfig,
     has_fault: fn(&str) -> bool,
@@ -346,7 +346,10 @@ pub(super) fn unsupported_feature(
     if unsupported.is_empty() {
         return None;
     }
-    Some(format!("Maelstrom has no {}", unsupported.join(", no ")))
+    Some(format!(
+        "this Maelstrom has no {}",
+        unsupported.join(", no ")
+    ))
 }
 
 /// Returns an error message if the test uses an option that only Eddy supports. Only the first such option is reported.
@@ -384,7 +387,7 @@ mod tests {
             let words = Vec::from_iter(options.split(' ').map(str::to_owned));
             let options = TestConfig::from_suite_options(&words, &Workbench::new()).unwrap();
             let unsupported =
-                unsupported.map(|unsupported| format!("Maelstrom has no {unsupported}"));
+                unsupported.map(|unsupported| format!("this Maelstrom has no {unsupported}"));
             assert_eq!(
                 unsupported_feature(&options, is_released_fault),
                 unsupported
