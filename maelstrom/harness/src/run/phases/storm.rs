@@ -199,15 +199,22 @@ impl StormWatch {
     pub(super) fn repeating_message(&self, now: Duration) -> Option<String> {
         let start = self.recent.len().saturating_sub(SAMPLE_MESSAGES);
         let oldest = self.recent.get(start)?;
-        let flows = Flow::most_frequent(self.recent.range(start..));
-        let busiest = flows.first()?;
         let span = now.saturating_sub(oldest.at);
         let request_count = self.request_count - oldest.request_count;
-        let is_too_few = busiest.count < REPEATS_MIN.max(REPEATS_PER_REQUEST_MIN * request_count);
-        let is_too_slow = (busiest.count as f64) < REPEATS_PER_SECOND_MIN * span.as_secs_f64();
-        if is_too_few || is_too_slow {
+        let is_repeating = |count: u64| {
+            count >= REPEATS_MIN.max(REPEATS_PER_REQUEST_MIN * request_count)
+                && count as f64 >= REPEATS_PER_SECOND_MIN * span.as_secs_f64()
+        };
+        // No flow is larger than its link's traffic, so a healthy run needs no parsing.
+        let mut counts_by_link: BTreeMap<Link, u64> = BTreeMap::new();
+        for message in self.recent.range(start..) {
+            *counts_by_link.entry(message.link).or_default() += 1;
+        }
+        if !counts_by_link.into_values().any(is_repeating) {
             return None;
         }
+        let flows = Flow::most_frequent(self.recent.range(start..));
+        let busiest = flows.first().filter(|flow| is_repeating(flow.count))?;
         let [sender, receiver] = self.parties(busiest.link);
         Some(format!(
             "Within {} ms, {sender} sent {receiver} {}",
