@@ -113,15 +113,23 @@ fn limit_rows() -> Vec<String> {
             "exit 254",
         ),
         row(
-            "Times in milliseconds (`--latency`, `--ms-per-unit`, `up_to_ms` in a schedule)",
+            "Times in milliseconds (`--latency`, `--ms-per-unit` of jobs, `up_to_ms` in a schedule)",
             MILLISECONDS,
             "exit 254",
         ),
         row("`--key-count`", KEYS, "exit 254"),
         row("`--max-writes-per-key`", WRITES_PER_KEY, "exit 254"),
-        row("`--max-txn-length`, `--max-lines`", STEPS, "exit 254"),
-        row("`--products`", PRODUCTS, "exit 254"),
-        row("Slots of one node (`--capacities`)", SLOTS, "exit 254"),
+        row(
+            "`--max-txn-length`, and `--max-lines` of orders",
+            STEPS,
+            "exit 254",
+        ),
+        row("`--products` of orders", PRODUCTS, "exit 254"),
+        row(
+            "Slots of one node in jobs (`--capacities`)",
+            SLOTS,
+            "exit 254",
+        ),
         row(
             "Jobs per second that `--load` results in",
             JOBS_PER_SECOND,
