@@ -155,14 +155,14 @@ test('on a phone, a button scrolls to the cluster and offers a way back', () =>
     { width: 390 },
   ));
 
-test('the index follows the order of the README and shows progress', () =>
+test('the index follows the order of the list of lessons and shows progress', () =>
   withPage('challenges/unique-ids/index.html', async (page) => {
     await page.locator('html[data-shown]').waitFor();
     await page.locator('nav .home').click();
     await page.locator('#start', { hasText: 'Continue: Unique IDs' }).waitFor();
     assert.equal(await page.locator('[data-lesson=unique-ids] output').textContent(), '1 of 5 steps run');
-    const readme = readFileSync(new URL('../README.md', CHALLENGES), 'utf8');
-    const order = [...readme.matchAll(/\]\(challenges\/([^/)]+)\/README\.md\)/g)].map((link) => link[1]);
+    const readme = readFileSync(new URL('README.md', CHALLENGES), 'utf8');
+    const order = [...readme.matchAll(/^\d+\. .*\]\(([^/)]+)\/README\.md\)/gm)].map((link) => link[1]);
     const cards = await page.locator('[data-lesson]').evaluateAll((all) => all.map((card) => card.dataset.lesson));
     assert.deepEqual(cards, order);
     assert.deepEqual(cards.toSorted(), lessons().toSorted());

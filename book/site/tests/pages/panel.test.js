@@ -44,7 +44,8 @@ test('a set has the reply latency and the stable latency that the text cites', (
 
 test('the steps of the counter show the messages and the connected latency that the text cites', () =>
   withPage(`${COUNTER}?step=simple`, async (page) => {
-    assert.equal((await panelOf(page))['msgs/op'], await cited(page, /“simple” needs ([\d.]+) msgs\/op/));
+    const messages = Number((await panelOf(page))['msgs/op']);
+    assert.equal(messages.toFixed(1), await cited(page, /“simple” needs about ([\d.]+) msgs\/op/));
     await press(page, page.locator('#steps [data-step=memory]'));
     assert.equal((await panelOf(page))['connected max ms'], await cited(page, /now reaches (\d+) ms/));
   }));
