@@ -239,7 +239,7 @@ pub(super) fn first_command() -> String {
 
 /// Says how the simulated results of 3d compare with those on Maelstrom. Panics if they no longer agree.
 pub(super) fn agreement() -> String {
-    /// One run on Maelstrom differs from the next by up to a tenth, because its share of broadcasts is random.
+    /// The largest relative difference that the README may call agreement.
     const TOLERANCE: f64 = 0.15;
 
     let simulated = Row::all_in(SIMULATED);
